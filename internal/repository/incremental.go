@@ -369,7 +369,7 @@ func (r *Repository) openSnapshotAsTar(
 		return nil, err
 	}
 	doing := "reading " + o.Snapshot.Repository + " for backup " + id
-	if _, err := restic.ExecutablePath(); err != nil {
+	if err := restic.CheckInstalled(ctx); err != nil {
 		return nil, r.wrapResticError(doing, err)
 	}
 	in := r.openSnapshotFolderAsTar(ctx, r.resticRepository(o.Snapshot.Repository, password), id, o.Snapshot)

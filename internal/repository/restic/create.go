@@ -52,7 +52,7 @@ type repositoryConfig struct {
 // Create initializes a new repository. Its prefix must never have been used. Create does not run restic init, which
 // would spend seconds on stretching the password.
 func (r Repository) Create(ctx context.Context) error {
-	if _, err := ExecutablePath(); err != nil { // fail early, because restic is needed to check each snapshot
+	if err := CheckInstalled(ctx); err != nil { // fail early, because restic is needed to check each snapshot
 		return err
 	}
 	polynomial, err := chunker.RandomPolynomial()

@@ -46,6 +46,11 @@ type Access struct {
 	OnBytesRead                  func(bytes int64) // called with the bytes read so far; may be nil
 }
 
+// readOnly returns the permissions for the source of a copy.
+func (a Access) readOnly() Access {
+	return Access{VisibleSnapshotIDs: a.VisibleSnapshotIDs, OnBytesRead: a.OnBytesRead}
+}
+
 // AddedData describes what a restic process has stored. Except for the packs of a direct upload, all of it is durable, and
 // was verified by reading it back or by a checksum.
 type AddedData struct {
@@ -74,6 +79,9 @@ const uploadWindowBytes = 4<<20 - 1
 // restic has added.
 func (r Repository) ServeToHost(ctx context.Context, a Access, run RemoteRunner) (AddedData, error) {
 	return r.withServer(ctx, a, func(ctx context.Context, s *server) error {
+		if inProcessProgram(ctx) != nil {
+			return run(ctx, r.Password, InProcessConn{Handler: s})
+		}
 		debug.FreeOSMemory() // the host may be this machine, whose memory restic then needs
 		near, far := net.Pipe()
 		defer func() { _ = far.Close() }()
@@ -118,13 +126,15 @@ type Command struct {
 
 // RunLocally runs restic on this machine against the repository, with the permissions a. It returns what restic has added.
 func (r Repository) RunLocally(ctx context.Context, a Access, c Command) (AddedData, error) {
+	if program := inProcessProgram(ctx); program != nil {
+		return r.runInProcess(ctx, a, c, program)
+	}
 	return r.serveOnLoopback(ctx, a, func(ctx context.Context, url string) error {
 		env := []string{"RESTIC_REPOSITORY=" + url, "RESTIC_PASSWORD=" + r.Password}
 		if c.CopySource == nil {
 			return runLocalRestic(ctx, c, env)
 		}
-		readOnly := Access{VisibleSnapshotIDs: a.VisibleSnapshotIDs, OnBytesRead: a.OnBytesRead}
-		_, err := c.CopySource.serveOnLoopback(ctx, readOnly, func(ctx context.Context, from string) error {
+		_, err := c.CopySource.serveOnLoopback(ctx, a.readOnly(), func(ctx context.Context, from string) error {
 			return runLocalRestic(ctx, c,
 				append(env, "RESTIC_FROM_REPOSITORY="+from, "RESTIC_FROM_PASSWORD="+c.CopySource.Password))
 		})

@@ -17,6 +17,9 @@ var checkSlots = sync.OnceValue(func() chan struct{} { return make(chan struct{}
 // acquireCheckSlot waits until another restic check process may start. The caller calls release when that process has
 // ended.
 func acquireCheckSlot(ctx context.Context) (release func(), _ error) {
+	if inProcessProgram(ctx) != nil {
+		return func() {}, nil
+	}
 	return acquireSlot(ctx, checkSlots())
 }
 

@@ -110,7 +110,7 @@ func (r *Run) backUp() {
 
 // checkLatestHas checks that a bad copy of a service's data has not replaced the last good one as the latest.
 func (r *Run) checkLatestHas(s *service, files []string) {
-	if len(files) == 0 {
+	if len(files) == 0 || s.hasOnlyDump { // whose rows are no files
 		return
 	}
 	listing := r.query("backup", "files", "latest", s.source())

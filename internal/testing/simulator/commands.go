@@ -162,7 +162,9 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 	tasks := r.backend.Tasks()
 	r.isPlanningAgain = continuesOthers && (p.followsRun || isBlockedByRun(p.Plan))
 	result := r.requeen(r.takeFault(), args...)
-	r.checkPrediction(p, r.isPlanningAgain || len(approvals) > 0, result)
+	if !r.findsDamage(result) {
+		r.checkPrediction(p, r.isPlanningAgain || len(approvals) > 0, result)
+	}
 	r.isPlanningAgain, r.changes = false, r.changes+1
 	if result.Hit == "" {
 		r.checkStaysWithData(tasks)
@@ -242,7 +244,8 @@ func replacesData(p *document.Plan, s *service) bool {
 		if step.Kind != document.RestoreVolume || d == nil {
 			return false
 		}
-		return s.volume() != "" && d.Volume == s.volume() || d.Path == s.directory()
+		loadsDump := d.Dump != nil && d.Dump.Service == s.name
+		return loadsDump || s.volume() != "" && d.Volume == s.volume() || d.Path == s.directory()
 	})
 }
 

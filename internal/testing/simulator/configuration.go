@@ -29,6 +29,22 @@ func (r *Run) writeConfiguration(text string) {
 	r.must(os.WriteFile(r.configurationFile(), []byte(text), 0o600))
 }
 
+// canConfigure requires a database for the configurations that are about one. The lab's databases are not prepared for them.
+func canConfigure(r *Run, a arguments) bool {
+	_, isSimulated := r.backend.(WALWriter)
+	hasDatabase := slices.ContainsFunc(r.services, func(s *service) bool { return s.kind == kindDatabase })
+	return !slices.Contains([]string{"point-in-time", "dumps", "only-dumps"}, a.words[0]) || isSimulated && hasDatabase
+}
+
+// ResticRunner is a Backend whose hosts run restic only once they are told to.
+type ResticRunner interface{ EnableRestic() }
+
+func (r *Run) enableRestic(arguments) {
+	if runner, isRunner := r.backend.(ResticRunner); isRunner {
+		runner.EnableRestic()
+	}
+}
+
 // configure writes a configuration and applies it, which makes the first backup.
 func (r *Run) configure(a arguments) {
 	kind := a.words[0]
@@ -44,6 +60,8 @@ func (r *Run) configure(a arguments) {
 	switch kind {
 	case "point-in-time":
 		r.enableWAL()
+	case "dumps", "only-dumps":
+		r.declareDumps(kind == "only-dumps")
 	case "minimal":
 		r.writeMinimalConfiguration("swarm {}\n  applications {}", "")
 	case "live":

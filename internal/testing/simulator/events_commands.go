@@ -11,13 +11,15 @@ import (
 
 // commandEvents are what people and pipelines do with requeen.
 var commandEvents = []event{
-	{usage: "configure init|scheduled|point-in-time|minimal|live|swarm-only", requires: canConfigure, run: (*Run).configure},
+	{usage: "configure init|scheduled|point-in-time|dumps|only-dumps|minimal|live|swarm-only", requires: canConfigure,
+		run: (*Run).configure},
+	{usage: "enable-restic", isInstant: true, run: (*Run).enableRestic},
 	{usage: "apply TEXT", weight: 4, run: func(r *Run, a arguments) { r.apply(a.words...) }},
 	{usage: "backup", weight: 4, run: func(r *Run, _ arguments) { r.backUp() }},
 	{usage: "status", weight: 2, isInstant: true, run: func(r *Run, _ arguments) { r.status() }},
 	{usage: "check", weight: 1, run: func(r *Run, _ arguments) { r.check() }},
 	{usage: "requeen TEXT", isInstant: true, run: typeCommand},
-	{usage: "restore latest|first|middle|noted source|database|application|service|wildcard|files|missing|swarm|only-swarm SERVICE",
+	{usage: "restore latest|first|middle|noted source|database|dump|application|service|wildcard|files|missing|swarm|only-swarm SERVICE",
 		weight: 10, requires: canRestore, run: (*Run).restore},
 	{usage: "accept SERVICE", weight: 2, requires: canAccept, run: func(r *Run, a arguments) { r.apply(acceptFlag + a.service.source()) }},
 	{usage: "declare HOST drain|active", weight: 3, isHarmful: true, isInstant: true,
@@ -93,7 +95,9 @@ func canRestore(r *Run, a arguments) bool {
 	case "source", "wildcard":
 		fits = isHeld
 	case "database":
-		fits = isHeld && s.kind == kindDatabase
+		fits = isHeld && s.kind == kindDatabase && !s.hasOnlyDump
+	case "dump":
+		fits = isHeld && s.hasDump
 	case "files":
 		fits = isHeld && s.kind != kindDatabase
 	case "application":
@@ -108,6 +112,8 @@ func (r *Run) restore(a arguments) {
 	switch selector := a.words[1]; selector {
 	case "source":
 		flags = append(flags, "-only="+s.source())
+	case "dump":
+		flags = append(flags, "-only="+s.dumpSource())
 	case "wildcard":
 		flags = append(flags, "-only="+s.source()+"*")
 	case "files":

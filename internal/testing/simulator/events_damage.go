@@ -3,13 +3,15 @@ package simulator
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // ObjectStore is a Backend whose stored objects can be damaged. Other backends have no damage events.
 type ObjectStore interface {
-	// Objects lists the keys of the objects in all repositories, oldest first.
+	// Objects lists the keys of the objects in all repositories, oldest first. A space and the name of a source follow
+	// the key of a pack of restic.
 	Objects() []string
 	// Damage changes one byte of an object.
 	Damage(key string)
@@ -40,7 +42,8 @@ func walArchives(s *service) *regexp.Regexp {
 }
 
 func dataObjects(s *service) *regexp.Regexp {
-	return regexp.MustCompile(backupID.String() + `/(volume|directory)[^/]*` + s.name + `[^/]*\.tar\.zst`)
+	kind, _, _ := strings.Cut(s.source(), ".")
+	return regexp.MustCompile(`(` + backupID.String() + `/| )` + kind + `-[^ ]*` + s.name)
 }
 
 // newestObject returns the key of the last stored object that matches a pattern, or "".
@@ -56,8 +59,17 @@ func (r *Run) newestObject(pattern *regexp.Regexp) string {
 // damage may justify an alarm at any later time, since requeen finds it only when it reads the object.
 func (r *Run) damage(key string) {
 	r.log("damaged: " + key)
-	r.hasDamage = true
+	r.hasDamage, r.unreadDamage = true, r.unreadDamage+1
 	r.backend.(ObjectStore).Damage(key)
+}
+
+// findsDamage reports whether an apply is the first to fail on a damaged object, which no plan could predict.
+func (r *Run) findsDamage(result Result) bool {
+	isFirst := r.unreadDamage > 0 && result.Status != 0 && strings.Contains(result.output(), "damaged")
+	if isFirst {
+		r.unreadDamage--
+	}
+	return isFirst
 }
 
 // damageWAL damages the newest batch of a database, which cuts off all WAL up to the next backup.
@@ -68,10 +80,10 @@ func (r *Run) damageWAL(a arguments) {
 	s.walRuns = slices.DeleteFunc(s.walRuns, func(run walRun) bool { return run.lastBatch == key })
 }
 
-// canDamageBackup requires an earlier copy, without which nothing could be recovered.
+// canDamageBackup requires an earlier copy, which shares no damaged pack with the newest one.
 func canDamageBackup(r *Run, a arguments) bool {
 	s := a.service
-	hasEarlierCopy := len(intersection(s.formerlyBackedUp, s.backedUp)) > 0
+	hasEarlierCopy := len(intersection(s.formerlyBackedUp, s.backedUp)) > 0 && len(without(s.backedUp, s.formerlyBackedUp)) > 0
 	return hasEarlierCopy && r.newestObject(dataObjects(s)) != "" && !r.hasDamage && len(r.harms) == 0
 }
 
@@ -81,6 +93,11 @@ func (r *Run) damageBackup(a arguments) {
 	s := a.service
 	r.damage(r.newestObject(dataObjects(s)))
 	s.backedUp = intersection(s.formerlyBackedUp, s.backedUp)
+	for _, contents := range r.backupContents {
+		if len(without(contents[s], s.backedUp)) > 0 {
+			contents[s] = nil // it may be the damaged one
+		}
+	}
 	if s.goodBackupsInARow < 2 {
 		s.walRuns, s.discarded, s.hasDamagedWAL = nil, nil, s.storesWAL
 	}

@@ -28,7 +28,9 @@ var editEvents = []event{
 		r.setApplications(fmt.Sprintf("{\n    exclude = [%q]\n  }", a.service.source()))
 	}},
 	{usage: "include SERVICE", weight: 1, isHarmful: true, isInstant: true,
-		requires: func(r *Run, a arguments) bool { return a.service.isExcluded && hasOwnData(r, a) },
+		requires: func(r *Run, a arguments) bool {
+			return a.service.isExcluded && !a.service.hasOnlyDump && hasOwnData(r, a)
+		},
 		run: func(r *Run, a arguments) {
 			a.service.isExcluded, a.service.isKnown = false, false
 			r.setApplications("{}")
@@ -48,8 +50,8 @@ var (
 
 // canExclude allows one exclusion at a time, of data that have no block of their own.
 func canExclude(r *Run, a arguments) bool {
-	hasExclusion := slices.ContainsFunc(r.services, func(s *service) bool { return s.isExcluded })
-	hasBlock := a.service.storesWAL || volumeBlock(a.service).MatchString(r.configuration())
+	hasExclusion := slices.ContainsFunc(r.services, func(s *service) bool { return s.isExcluded || s.hasOnlyDump })
+	hasBlock := a.service.storesWAL || a.service.hasDump || volumeBlock(a.service).MatchString(r.configuration())
 	return r.backsUpData && a.service.isDurable() && !hasExclusion && !hasBlock
 }
 
@@ -76,7 +78,8 @@ func volumeBlock(s *service) *regexp.Regexp {
 // canDeclareVolume requires a service that is tied to its host, since the block names that host.
 func canDeclareVolume(r *Run, a arguments) bool {
 	isDeclared := volumeBlock(a.service).MatchString(r.configuration())
-	return hasVolume(r, a) && hasOwnData(r, a) && a.service.constraint != "" && r.isCovered(a.service) && !isDeclared
+	return hasVolume(r, a) && hasOwnData(r, a) && a.service.constraint != "" && r.isCovered(a.service) && !isDeclared &&
+		!a.service.hasOnlyDump
 }
 
 func (r *Run) declareVolume(a arguments) {

@@ -53,6 +53,7 @@ var serviceEvents = []event{
 		s := a.service
 		r.removeVolume(s, "service rm "+s.name)
 		r.stopStoringWAL(s)
+		r.stopDumping(s)
 		r.services = slices.DeleteFunc(r.services, func(o *service) bool { return o == s })
 		r.deploy(arguments{host: a.host, words: []string{s.name, s.kind, "tied"}})
 		r.service(s.name).isAfresh = true
@@ -61,6 +62,7 @@ var serviceEvents = []event{
 		a.service.isRemoved = true
 		r.docker("service rm " + a.service.name)
 		r.stopStoringWAL(a.service)
+		r.stopDumping(a.service)
 	}},
 	{usage: "delete SERVICE", weight: 1, needsManager: true, isHarmful: true, requires: hasVolume, run: func(r *Run, a arguments) {
 		a.service.isRemoved = true
@@ -177,7 +179,7 @@ func (r *Run) removeVolume(s *service, stop string) {
 
 // canDeployAfresh requires that the service's volume is the only one of its name, so that it starts with a new one.
 func canDeployAfresh(r *Run, a arguments) bool {
-	if !hasVolume(r, a) || a.service.isExcluded || !takesTasks(r, a) || len(r.harms) > 0 || r.countCopies(a.service) != 1 {
+	if !hasVolume(r, a) || a.service.isExcluded || a.service.hasOnlyDump || !takesTasks(r, a) || len(r.harms) > 0 || r.countCopies(a.service) != 1 {
 		return false
 	}
 	isElsewhere := r.tasksOf(a.service)[0].Host != a.host.name

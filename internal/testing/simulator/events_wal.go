@@ -40,12 +40,6 @@ func (r *Run) walServices() []*service {
 
 func storesAnyWAL(r *Run, _ arguments) bool { return len(r.walServices()) > 0 }
 
-func canConfigure(r *Run, a arguments) bool {
-	_, writesWAL := r.backend.(WALWriter)
-	hasDatabase := slices.ContainsFunc(r.services, func(s *service) bool { return s.kind == kindDatabase })
-	return a.words[0] != "point-in-time" || writesWAL && hasDatabase
-}
-
 // enableWAL stores the WAL of all databases that are deployed by now.
 func (r *Run) enableWAL() {
 	r.backend.(WALWriter).EnableWAL()

@@ -214,6 +214,9 @@ func announcesStop(p *document.Plan, t Task) bool {
 
 func announcesDataChange(p *document.Plan, s *service, hostName string) bool {
 	return slices.ContainsFunc(p.Steps, func(step document.Step) bool {
+		if d := step.DataRestore; d != nil && d.Dump != nil {
+			return d.Dump.Service == s.name
+		}
 		encoded, _ := json.Marshal(step) // it was decoded from JSON
 		namesHost := s.kind == kindShare || step.Node == hostName || mentions(step.Reason, hostName)
 		return step.Kind != document.ArchiveData && namesHost && strings.Contains(string(encoded), cmp.Or(s.volume(), s.directory()))

@@ -17,6 +17,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cli"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/testing/simulator"
 	"github.com/requeen/requeen/internal/testing/simulator/simcluster"
 	"github.com/requeen/requeen/internal/world/privatedir"
@@ -30,6 +31,10 @@ func TestMain(m *testing.M) {
 	// The runtime starts its goroutine for signals at their first use, which must not be inside a bubble.
 	_, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	stop()
+	// The same goes for the channels of the shared compressors.
+	frame := archive.CompressAll([]byte("first"))
+	_, _ = archive.DecompressAll(frame)
+	_, _ = archive.DecompressWithin(nil, frame)
 	m.Run()
 }
 
@@ -64,7 +69,7 @@ func must(t *testing.T, err error) {
 // Requeen runs the production code from the arguments to the exit status. A goroutine can't be killed, so a killed
 // command runs to its end without any access to the cluster, and its local state is put back as it was at the kill.
 func (b inMemory) Requeen(call simulator.Invocation) simulator.Result {
-	ctx, cancel := context.WithCancel(privatedir.WithPlace(b.t.Context(), b.t.TempDir()))
+	ctx, cancel := context.WithCancel(privatedir.WithPlace(simcluster.WithRestic(b.t.Context()), b.t.TempDir()))
 	defer cancel()
 	must(b.t, os.MkdirAll(call.StateDir, 0o700))
 	stateAtKill := call.StateDir + ".killed"

@@ -32,7 +32,9 @@ type service struct {
 	isRemoved  bool
 	// isExcluded is set while the backup block leaves its data out.
 	isExcluded bool
-	mirror     mirrorState
+	// hasDump is set while a database block names it. With hasOnlyDump its volume is excluded.
+	hasDump, hasOnlyDump bool
+	mirror               mirrorState
 	// wasLeftOut is set once -exclude has named its data.
 	wasLeftOut bool
 	// wasSeen is set once any apply or backup has run beside the service.
@@ -106,6 +108,9 @@ func (s *service) directory() string {
 
 // source is requeen's name for the service's data.
 func (s *service) source() string {
+	if s.hasOnlyDump {
+		return s.dumpSource()
+	}
 	if s.volume() != "" {
 		return "volume." + s.volume()
 	}
@@ -169,7 +174,7 @@ func (r *Run) settle() {
 		}
 	}
 	for _, s := range r.services {
-		if r.dataProblem(s) != "" || r.isDown(s) || s.isBroken && s.replicas > 0 && !s.isRemoved {
+		if r.dataProblem(s) != "" || r.isDown(s) || s.isBroken && s.replicas > 0 && !s.isRemoved || s.hasDump && !s.shouldRun() {
 			r.harm()
 		}
 	}

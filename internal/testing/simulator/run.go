@@ -77,6 +77,7 @@ type Run struct {
 	saved          *savedPlan
 	notedTime      string // a value for -restore
 	hasDamage      bool   // in a stored object
+	unreadDamage   int    // counts the damaged objects on which no apply has failed yet
 	// usesDefaults is set for the configuration minimal. permissions are the kinds of recovery that were added to it.
 	usesDefaults bool
 	permissions  []string

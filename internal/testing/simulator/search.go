@@ -16,7 +16,7 @@ var serviceNames = []string{"shop", "wiki", "blog", "forum", "chat", "photos"}
 // faultTargets are the calls at which random search injects faults, with about how many of them one run makes.
 var faultTargets = []Fault{{Nth: 300}, {Pattern: "POST", Nth: 12}, {Pattern: "POST /services", Nth: 4}, {Pattern: "POST /swarm", Nth: 5},
 	{Pattern: "storage", Nth: 60}, {Pattern: "storage write", Nth: 10}, {Pattern: "RestoreData", Nth: 5}, {Pattern: "Guarded", Nth: 8},
-	{Pattern: "RestartStatus", Nth: 40}, {Pattern: "POST /nodes", Nth: 4}}
+	{Pattern: "/exec", Nth: 20}, {Pattern: "RestartStatus", Nth: 40}, {Pattern: "POST /nodes", Nth: 4}}
 
 // drawer draws the lines of a script. It chooses among the hosts and services that the run has by then.
 type drawer struct {
@@ -35,7 +35,7 @@ func (r *Run) Explore(seed uint64, length int, injectsFaults bool) error {
 		return err
 	}
 	// Each script leaves out most kinds of events, so that the others meet more often.
-	pool := weighted(func(e event) bool { return e.verb() == "backup" || d.IntN(3) == 0 })
+	pool := weighted(func(e event) bool { return e.verb() == "backup" || e.verb() == "store-wal" || d.IntN(3) == 0 })
 	if !injectsFaults {
 		pool = slices.DeleteFunc(pool, event.isFault)
 	}
@@ -87,8 +87,10 @@ const restoreOfOlderDefinitions = "restore first|middle only-swarm|only-swarm|sw
 func (d drawer) followUps() []string {
 	favourite := d.run.service(d.favourite)
 	switch r := d.run; {
+	case r.fault == failedBackup:
+		return []string{"restore first|middle|noted source|database|application SERVICE"}
 	case r.fault != Fault{}:
-		return []string{"apply", "backup", "restore", "move", "rolling-reboot", "upgrade"}
+		return []string{"apply", "backup", "restore", "move", "rolling-reboot", "upgrade", "store-wal"}
 	case r.event == "mishap" || r.event == "require-reboot":
 		return []string{"rolling-reboot", "upgrade"}
 	case (r.event == "rolling-reboot" || r.event == "upgrade") && r.last.Status != 0:
@@ -97,6 +99,15 @@ func (d drawer) followUps() []string {
 		return []string{"deploy", "remove", "redeploy", "scale"}
 	case r.saved != nil && !slices.Contains(r.Script, "apply-saved"):
 		return []string{"apply-saved"}
+	case r.event == "configure" && favourite.storesWAL, r.event == "note-time", r.event == "lose-wal":
+		return []string{"store-wal", "note-time"}
+	case r.event == "store-wal":
+		return []string{"restore noted source|database|application|swarm SERVICE", "restore", "note-time", "backup", "damage-wal",
+			"fail-backup", "reinstall", "delete"}
+	case r.event == "damage-wal" || r.event == "damage-backup":
+		return []string{"store-wal", "backup", "reinstall", "restore"}
+	case r.event == "restore" && favourite.storesWAL:
+		return []string{"store-wal", "reinstall", "wipe-managers"}
 	case r.event == "lose-records":
 		return []string{"repair-by-hand", "restore-as-advised", "undeclare-volume", "rename"}
 	case r.event == "repair-by-hand" || r.event == "restore-as-advised":
@@ -130,7 +141,8 @@ func (d drawer) followUps() []string {
 	case r.event == "redeploy" || r.dataProblem(favourite) != "":
 		return []string{"backup", "restore", "accept"}
 	case r.event == "backup" && len(r.backups) > 2:
-		return []string{"restore middle source|application|service|swarm|only-swarm SERVICE", "reinstall", "wipe-managers"}
+		return []string{"restore middle source|application|service|swarm|only-swarm SERVICE", "reinstall", "wipe-managers",
+			"damage-backup"}
 	}
 	return nil
 }
@@ -165,6 +177,12 @@ func (d drawer) setUp() error {
 	configurations := []string{"init", "scheduled", "minimal", "live"}
 	if shape == "3 1" { // it needs a follower
 		configurations = append(configurations, "swarm-only", "swarm-only")
+	}
+	if strings.Contains(strings.Join(lines, " "), " "+kindDatabase+" ") {
+		configurations = append(configurations, "point-in-time", "point-in-time", "point-in-time", "dumps", "only-dumps")
+	}
+	if d.IntN(3) == 0 {
+		lines = append(lines, "enable-restic")
 	}
 	return d.run.Replay(append(lines, "configure "+pick(d, configurations...)))
 }

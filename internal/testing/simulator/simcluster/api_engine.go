@@ -150,6 +150,8 @@ func outputFrames(stdout, stderr string) []byte {
 type execResult struct {
 	containertypes.ExecInspect
 	output []byte
+	// loadsInto is the server of a command that loads a dump. That one runs once its input has ended.
+	loadsInto *container
 }
 
 func createExec(r request) (containertypes.ExecCreateResponse, error) {
@@ -157,12 +159,16 @@ func createExec(r request) (containertypes.ExecCreateResponse, error) {
 	if o == nil || !o.isRunning {
 		return containertypes.ExecCreateResponse{}, conflict("container " + r.id + " is not running")
 	}
+	id := digest(fmt.Sprint(len(r.host.execs)))
+	if function, _ := calledFunction(args); function == "restore" {
+		r.host.execs[id] = execResult{loadsInto: o}
+		return containertypes.ExecCreateResponse{ID: id}, nil
+	}
 	stdout, stderr, status := r.host.cluster.execute(o, args)
 	if isStreamed := len(args) > 3 && strings.HasPrefix(args[3], "requeen-"); isStreamed { // see engine.ExecRequest.GuaranteesCompleteOutput
 		stdout += fmt.Sprintf("%s%03d", args[3], status)
 	}
-	id := digest(fmt.Sprint(len(r.host.execs)))
-	r.host.execs[id] = execResult{containertypes.ExecInspect{ExitCode: status}, outputFrames(stdout, stderr)}
+	r.host.execs[id] = execResult{ExecInspect: containertypes.ExecInspect{ExitCode: status}, output: outputFrames(stdout, stderr)}
 	return containertypes.ExecCreateResponse{ID: id}, nil
 }
 

@@ -121,6 +121,7 @@ func (l *login) serve(conn net.Conn) {
 		}
 		call := r.Method + " " + path.Clean(strings.TrimPrefix(r.URL.Path, "/v"+apiVersion))
 		var body []byte
+		var loadsInto *container
 		err = l.do(r.Context(), call, func(m *machine) (err error) {
 			if r.host = m; !m.isEngineUp {
 				return errEngineDown
@@ -129,6 +130,7 @@ func (l *login) serve(conn net.Conn) {
 				m.cluster.wakeAgents()
 			}
 			body, err = r.answer(call)
+			loadsInto = m.execs[path.Base(path.Dir(call))].loadsInto
 			return err
 		})
 		switch {
@@ -136,6 +138,12 @@ func (l *login) serve(conn net.Conn) {
 			return
 		case err == nil && r.Header.Get("Upgrade") != "":
 			_, _ = io.WriteString(conn, "HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n")
+			if loadsInto != nil {
+				dump, _ := io.ReadAll(reader) // a lost connection ends the input, too
+				unlock := l.process.cluster.lock()
+				l.process.cluster.loadDump(loadsInto, string(dump))
+				unlock()
+			}
 			go func() { _, _ = io.Copy(io.Discard, reader) }()
 			_, _ = conn.Write(body)
 			return

@@ -3,12 +3,11 @@
 //
 //   - swarm.go and agent.go run swarmkit's control loops, and turn tasks into containers.
 //   - api_*.go serve Docker's HTTP API to requeen's real client. docker.go is the docker command.
-//   - machine*.go implement host.Machine in place of ssh and the shell scripts.
-//   - database.go and wal*.go answer the commands that requeen runs in PostgreSQL's containers.
+//   - machine*.go implement host.Machine in place of ssh, the shell scripts, the helper and restic.
+//   - database.go, wal*.go and dumps.go answer the commands that requeen runs in PostgreSQL's containers.
 //   - process.go counts a command's outside calls, and injects failures.
 //
-// The hosts have no helper binary, so incremental backups take their documented fallback to full archives. Drills,
-// dumps, auto-lock, networks, secrets in use and missing images are not simulated.
+// Drills, auto-lock, networks, secrets in use and missing images are not simulated.
 package simcluster
 
 import (
@@ -43,11 +42,12 @@ type Cluster struct {
 
 	databaseStarts int
 	writesWAL      bool
+	runsRestic     bool
 }
 
 // New returns a cluster without hosts. It writes raft files into the scratch directory.
 func New(scratch string) *Cluster {
-	c := &Cluster{scratch: scratch, share: newDirectory(), storage: &storage{objects: map[string]object{}},
+	c := &Cluster{scratch: scratch, share: newDirectory(), storage: &storage{objects: map[string]object{}, packContents: map[string]string{}},
 		changed: make(chan struct{}, 1), closed: make(chan struct{})}
 	go c.runAgents()
 	return c

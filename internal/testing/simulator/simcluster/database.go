@@ -20,10 +20,15 @@ var databaseFiles = []string{"PG_VERSION", "global/pg_control"}
 // firstSegment is a placeholder unless the cluster's databases write WAL.
 var firstSegment = segmentID{timeline: 1, start: segmentBytes}
 
-func rowsIn(dir *inode) []string {
+// contentsOf returns the rows and the tables of a database.
+func contentsOf(dir *inode) []string {
 	return slices.DeleteFunc(dir.fileNames(), func(name string) bool {
-		return slices.Contains(databaseFiles, name) || strings.HasPrefix(name, "pg_") || strings.HasPrefix(name, simulator.TablePrefix)
+		return slices.Contains(databaseFiles, name) || strings.HasPrefix(name, "pg_")
 	})
+}
+
+func rowsIn(dir *inode) []string {
+	return slices.DeleteFunc(contentsOf(dir), func(name string) bool { return strings.HasPrefix(name, simulator.TablePrefix) })
 }
 
 // countRows returns the output of the function count.
@@ -145,6 +150,8 @@ func (c *Cluster) execute(o *container, command []string) (stdout, stderr string
 		return countRows(o.data()), "", 0
 	case "copy":
 		return c.baseBackup(o.data()).pack("", nil).String(), database.CopyCompleteMarker + "\n", 0
+	case "dump":
+		return dumpOf(o.data()), "", 0
 	case "wal_query":
 		return wal.answer(strings.Join(args, "\n"), o.started), "", 0
 	case "wal_files":

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/simulator"
+	"github.com/requeen/requeen/internal/testing/simulator/simcluster/internal/simrestic"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
@@ -49,6 +50,8 @@ type machine struct {
 	staged map[string]*inode
 	// staging is the file system at stagingPath.
 	staging *inode
+	// resticPasswords are keyed by the names of their files.
+	resticPasswords map[string]string
 
 	restarts restarts
 }
@@ -56,8 +59,8 @@ type machine struct {
 func (c *Cluster) newMachine(name, address string) *machine {
 	return &machine{cluster: c, name: name, hostname: name, address: address, machineID: c.newID()[:32], bootID: c.newID()[:32],
 		isUp: true, isEngineUp: true, root: newDirectory(), staging: newDirectory(), images: map[string]string{},
-		restarts: restarts{engineVersion: engineVersion},
-		volumes:  map[string]volume.Volume{}, execs: map[string]execResult{}, staged: map[string]*inode{}}
+		restarts: restarts{engineVersion: engineVersion}, resticPasswords: map[string]string{},
+		volumes: map[string]volume.Volume{}, execs: map[string]execResult{}, staged: map[string]*inode{}}
 }
 
 func (m *machine) isOnShare(name string) bool {
@@ -107,6 +110,8 @@ type login struct {
 	host.Machine
 	process *Process
 	target  ssh.Target
+	// laidOut is what the helper has prepared for restic. The cluster's lock guards it.
+	laidOut map[string]simrestic.File
 }
 
 func (l *login) refusal(kind error, code, detail string) error {
@@ -183,7 +188,7 @@ func (l *login) DialSocket(ctx context.Context, _ string) (net.Conn, error) {
 	if !isUp {
 		return nil, errEngineDown
 	}
-	client, server := net.Pipe()
+	client, server := newSocketPair()
 	go l.serve(server)
 	return client, nil
 }

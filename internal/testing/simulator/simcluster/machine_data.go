@@ -23,17 +23,19 @@ const asidePrefix = ".requeen-"
 
 func (l *login) OpenSource(ctx context.Context, _ string, source host.DataSource) (stream *host.DataStream, err error) {
 	err = l.do(ctx, "OpenSource", func(m *machine) error {
-		dir := m.find(source.Path)
-		if dir == nil {
+		if m.find(source.Path) == nil {
 			return fmt.Errorf("%s does not exist", source.Path)
 		}
-		isExcluded := func(name string) bool {
-			return strings.Contains(name, asidePrefix) || host.IsExcluded(name, source.Exclude)
-		}
-		stream = &host.DataStream{ReadCloser: io.NopCloser(dir.pack("./", isExcluded))}
+		stream = &host.DataStream{ReadCloser: io.NopCloser(m.packSource(source))}
 		return nil
 	})
 	return stream, err
+}
+
+func (m *machine) packSource(source host.DataSource) *bytes.Buffer {
+	return m.find(source.Path).pack("./", func(name string) bool {
+		return strings.Contains(name, asidePrefix) || host.IsExcluded(name, source.Exclude)
+	})
 }
 
 func (l *login) OpenPausedCopy(ctx context.Context, machineID string, c host.PausedCopyRequest) (io.ReadCloser, error) {
@@ -130,13 +132,23 @@ func (l *login) RestoreData(ctx context.Context, r host.DataRestore, open func(c
 	return done, err
 }
 
-func (l *login) unpackAndPrepare(ctx context.Context, r host.DataRestore, open func(context.Context) (io.ReadCloser, error)) (*inode, error) {
+type archiveOpener = func(context.Context) (io.ReadCloser, error)
+
+func unpackData(ctx context.Context, r host.DataRestore, open archiveOpener) (*inode, error) {
+	if r.Snapshot != nil && r.Snapshot.WithConnection != nil {
+		return restoreSnapshot(ctx, r.Snapshot)
+	}
 	archive, err := open(ctx)
 	if err != nil {
 		return nil, err
 	}
 	dir, err := unpack(archive)
-	if err := errors.Join(err, archive.Close()); err != nil || r.Prepare == nil {
+	return dir, errors.Join(err, archive.Close())
+}
+
+func (l *login) unpackAndPrepare(ctx context.Context, r host.DataRestore, open archiveOpener) (*inode, error) {
+	dir, err := unpackData(ctx, r, open)
+	if err != nil || r.Prepare == nil {
 		return dir, err
 	}
 	err = l.change(ctx, "RestoreData locate", r.MachineID, r.Guard().Token, func(m *machine) { m.staging.entries[r.ID] = dir })
@@ -236,25 +248,3 @@ func (l *login) Disks(string) host.DiskSyncer                                   
 func (d disks) Sync(ctx context.Context, _ time.Time) error                            { return d.login.ping(ctx, "Sync") }
 func (disks) LoadImagesAndSync(_ context.Context, _ []string, load func() error) error { return load() }
 func (disks) PossiblyCorruptImages(context.Context) ([]string, error)                  { return nil, nil }
-
-// The helper can be installed, but does not run. So requeen stores full archives, and restores one source at a time.
-
-func (l *login) EnsureHelper(ctx context.Context) (string, error) {
-	return "/var/lib/requeen/helper", l.ping(ctx, "EnsureHelper")
-}
-
-func (l *login) helperError() error {
-	return &host.HelperError{Node: l.target.Name, Helper: "requeen", Err: errors.ErrUnsupported}
-}
-
-func (l *login) EnsureResticPassword(context.Context, string, string, string) (string, error) {
-	return "", l.helperError()
-}
-
-func (l *login) BeginRestoreBatch(context.Context, []host.RestoreWithArchive) (host.EmptyTargetRestoreBatch, error) {
-	return host.EmptyTargetRestoreBatch{}, l.helperError()
-}
-
-func (*login) EnsureRestic(context.Context) (string, error)               { return "/usr/bin/restic", nil }
-func (*login) ResticPasswords(context.Context, string) ([]string, error)  { return nil, nil }
-func (*login) ListMoveCopyKeys(context.Context, string) ([]string, error) { return nil, nil }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,8 @@ import (
 type storage struct {
 	objects map[string]object
 	isDown  bool
+	// packContents names the source whose data a pack of restic holds, by the pack's ID.
+	packContents map[string]string
 }
 
 type object struct {
@@ -27,20 +30,27 @@ type object struct {
 	modified time.Time
 }
 
-// Objects lists the keys of all stored objects, oldest first.
+// Objects lists the keys of all stored objects, oldest first. A space and the name of a source follow that of a pack.
 func (c *Cluster) Objects() []string {
 	defer c.lock()()
 	objects := c.storage.objects
-	return slices.SortedFunc(maps.Keys(objects), func(a, b string) int {
+	keys := slices.SortedFunc(maps.Keys(objects), func(a, b string) int {
 		return cmp.Or(objects[a].modified.Compare(objects[b].modified), strings.Compare(a, b))
 	})
+	return lists.Map(keys, func(key string) string { return strings.TrimSpace(key + " " + c.storage.packContents[path.Base(key)]) })
 }
 
-// Damage changes the byte in the middle of an object.
-func (c *Cluster) Damage(key string) {
+// Damage changes one byte of an entry of Objects. In a pack it lies in the first blob.
+func (c *Cluster) Damage(object string) {
+	const offsetInPack = 20
 	defer c.lock()()
+	key, _, isPack := strings.Cut(object, " ")
 	content := c.storage.objects[key].content
-	content[len(content)/2] ^= 0xFF
+	if isPack {
+		content[offsetInPack] ^= 0xFF
+	} else {
+		content[len(content)/2] ^= 0xFF
+	}
 }
 
 // OpenStore implements workspace.Dependencies.OpenStore, for URLs of any scheme.
