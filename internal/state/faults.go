@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
@@ -19,6 +20,31 @@ type Fault struct {
 	Node    string   `json:"node,omitempty"`   // the configured name of the affected node
 	Target  string   `json:"target,omitempty"` // the affected mount's path in the container
 	Text    string   `json:"text"`             // the cause and the remedy, for display only
+	// Advice is set if the text ends with a restore that can be typed right away. Later commands check it again.
+	Advice *FaultAdvice `json:"advice,omitempty"`
+}
+
+// FaultAdvice is the restore that a fault recommends.
+type FaultAdvice struct {
+	Lead    string   `json:"lead"`              // the fault's text up to the command
+	Restore string   `json:"restore"`           // the value of -restore
+	Only    []string `json:"only"`              // the values of -only
+	Applies bool     `json:"applies,omitempty"` // whether the command is apply, and not plan
+}
+
+// Recommending returns a copy of the fault whose text continues with a restore of some parts, or with the advisor's
+// reason against it.
+func (f Fault) Recommending(advisor cmdline.Advisor, r cmdline.Restore) Fault {
+	f.Advice = &FaultAdvice{Lead: f.Text, Restore: r.Backup, Only: r.Only, Applies: r.Applies}
+	return f.Rechecked(advisor)
+}
+
+// Rechecked returns a copy of the fault whose text has the advisor's answer to the recommended restore, if there is one.
+func (f Fault) Rechecked(advisor cmdline.Advisor) Fault {
+	if a := f.Advice; a != nil {
+		f.Text = a.Lead + advisor.Offer(cmdline.Restore{Backup: a.Restore, Only: a.Only, Applies: a.Applies})
+	}
+	return f
 }
 
 // FaultKind classifies a Fault.

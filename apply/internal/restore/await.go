@@ -276,14 +276,14 @@ func (t *awaitTask) reportOccupiedRestoreTargets(ctx context.Context) (texts []s
 		wasRestoredSince := h != nil && h.LastRestoreOf(RestoredSourceID(s)) > s.DataRestore.Backup
 		isNeeded := held.Found && !held.Shared && !held.Durability.IsDisposable()
 		if isOnNewHost && !wasRestoredSince && isNeeded && !t.runner.wasRestoredWithEnclosingSource(s, held) {
-			texts = append(texts, fmt.Sprintf("%s is not restored, because its target on %s contains other data. "+
-				"To replace that data: %s",
-				RestoredSourceID(s), s.Node,
-				cmdline.PlanRestore(restoreArgument(s.DataRestore.Backup, s), RestoredSourceID(s))))
+			id := RestoredSourceID(s)
+			lead := fmt.Sprintf("%s is not restored, because its target on %s contains other data. To replace that data: ", id, s.Node)
+			fault := state.NewNotRestoredFault(lead, id).
+				Recommending(nil, cmdline.PlanRestore(restoreArgument(s.DataRestore.Backup, s), id))
+			texts = append(texts, fault.Text)
 			for _, a := range t.LatestObservation.Swarm.Applications {
 				if a.MountsVolume(s.DataRestore.Volume) || s.DataRestore.Path != "" && a.UsesPath(s.DataRestore.Path) {
-					t.recordDifferenceFromBackup(ctx,
-						state.Debt{Name: a.Name}.WithFaults(state.NewNotRestoredFault(texts[len(texts)-1], RestoredSourceID(s))))
+					t.recordDifferenceFromBackup(ctx, state.Debt{Name: a.Name}.WithFaults(fault))
 				}
 			}
 		}

@@ -29,5 +29,10 @@ func (t *awaitTask) recordMissingDataFaults(ctx context.Context) {
 // withoutSecrets returns the fault with the secrets in its text redacted, so that it can be stored.
 func withoutSecrets(f state.Fault) state.Fault {
 	f.Text = diag.Hide(f.Text)
+	if f.Advice != nil {
+		advice := *f.Advice
+		advice.Lead = diag.Hide(advice.Lead)
+		f.Advice = &advice
+	}
 	return f
 }

@@ -54,14 +54,17 @@ func (t *awaitTask) checkRestoredMounts(ctx context.Context) (texts []string) {
 			if m.Service != "" {
 				debt = state.Debt{Name: m.Service}
 			}
-			if kind, text := diagnoseRestoredMount(t.LatestObservation.Swarm,
-				m, node, t.mountsAtBackup(m, stepsOf(m))); kind != "" {
+			before := t.mountsAtBackup(m, stepsOf(m))
+			if kind, text := diagnoseRestoredMount(t.LatestObservation.Swarm, m, node, before); kind != "" {
 				fault := state.Fault{
 					Kind:    kind,
 					Sources: lists.Map(stepsOf(m), RestoredSourceID),
 					Node:    node,
 					Target:  m.Target,
 					Text:    text,
+				}
+				if kind == state.FaultNoFiles {
+					fault = fault.Recommending(nil, cmdline.ApplyRestore(before[0].backupID, before[0].source))
 				}
 				debts = append(debts, debt.WithFaults(fault))
 			}
@@ -109,7 +112,7 @@ func (t *awaitTask) mountsAtBackup(m state.LiveMount, steps []document.Step) (pl
 }
 
 // diagnoseRestoredMount returns the kind of problem that a container has with a restored mount, and a message with the
-// remedy. The kind is "" if there is no problem.
+// remedy. The kind is "" if there is no problem. The caller adds the restore to the message of FaultNoFiles.
 func diagnoseRestoredMount(swarm *state.Swarm, m state.LiveMount, node string, before []mountAtBackup) (state.FaultKind, string) {
 	subject, restart := "Container "+m.Container, "On "+node+":\n$ docker restart "+m.Container
 	if m.Service != "" {
@@ -144,8 +147,7 @@ func diagnoseRestoredMount(swarm *state.Swarm, m state.LiveMount, node string, b
 		return "", ""
 	case before[0].HasFiles && !m.Seen.HasFiles:
 		return state.FaultNoFiles, fmt.Sprintf("%s on %s has no files at %s, and had some at the backup. "+
-			"To restore them again:\n$ %s",
-			subject, node, m.Target, cmdline.ApplyRestore(before[0].backupID, before[0].source))
+			"To restore them again: ", subject, node, m.Target)
 	case !hasItsOwner && before[0].Owner != state.UnmappedOwner:
 		return state.FaultOwner, fmt.Sprintf("%s on %s sees another owner of %s than user %d, "+
 			"who had it at the backup. On %[2]s:\n$ chown -hR --from=%[5]d %[6]d %[7]s",

@@ -134,6 +134,8 @@ func describeVolumeOutcome(_ context.Context, t *task) (string, error) {
 	case r.Kept && t.runner.wasRestoredWithEnclosingSource(t.Step,
 		t.runner.manifestEntryForSource(d.Backup, RestoredSourceID(t.Step))):
 		return t.Routine.Mark("it was restored with its parent directory"), nil
+	case r.Kept && t.runner.manifestEntryForSource(d.Backup, RestoredSourceID(t.Step)).Shared:
+		return "Not restored, because the share " + r.Place + " still has its data", nil
 	case r.Kept:
 		return fmt.Sprintf("Not restored, because %s is not empty. To replace its contents: %s",
 			r.Place, cmdline.PlanRestore(restoreArgument(d.Backup, t.Step), d.Kind+"."+d.Name)), nil

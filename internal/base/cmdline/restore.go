@@ -7,7 +7,7 @@ import (
 
 // Restore is a request to restore a backup, as the flags of plan and apply express it.
 type Restore struct {
-	// Backup is the value of -restore: an ID, a time, Latest or AnyBackup.
+	// Backup is the value of -restore: an ID, a time, Latest, AnyBackup or AnyTime.
 	Backup string
 	// Onto is the manager to restore on, AnyNode, or "" for the default.
 	Onto                 string
@@ -22,8 +22,20 @@ const Latest = "latest"
 // These placeholders stand for a value that the user must choose.
 const (
 	AnyBackup = "ID"
+	AnyTime   = "TIME"
 	AnyNode   = "NODE"
 )
+
+// HasPlaceholder reports whether the user must fill in a value before the command can be planned.
+func (r Restore) HasPlaceholder() bool {
+	return r.Backup == AnyBackup || r.Backup == AnyTime || r.Onto == AnyNode
+}
+
+// From returns a copy of the request with another value of -restore.
+func (r Restore) From(backup string) Restore {
+	r.Backup = backup
+	return r
+}
 
 // PlanRestore returns the request to plan a restore of some parts of a backup, or of all of it if there are none.
 func PlanRestore(backup string, only ...string) Restore { return Restore{Backup: backup, Only: only} }

@@ -4,11 +4,21 @@ import (
 	"context"
 
 	"github.com/requeen/requeen/internal/base/cmdline"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/report/advice"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
 )
+
+// hasCommitsAfter reports whether stored WAL continues a database in a backup's source.
+func (s *Commands) hasCommitsAfter(ctx context.Context, b *state.Backup, sourceID string) bool {
+	if s.Config() == nil || !cluster.StoresWAL(s.Config()) {
+		return false
+	}
+	stored := &state.State{Cluster: s.Config().Cluster.Name, Repositories: s.planner.Observer.ObserveRepositories(ctx)}
+	return cluster.Join(s.Config(), stored).History.HasCommitsAfter(b, sourceID)
+}
 
 // restoreAdvisor returns the advisor for the restores that a command offers. inventory is an observation that includes
 // the hosts' data, or nil. If it is nil, the hosts are contacted only to confirm a refusal, because they show whether a

@@ -14,6 +14,7 @@ import (
 
 	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
@@ -256,6 +257,20 @@ func (h storedDatabase) extractFilesCommand(names ...string) string {
 	return strings.Join(command, " ") + " -out DIR"
 }
 
+// remedyWithoutDump returns the way to get at a database that can't be dumped. The backup's files lack the WAL up to a
+// requested time, so that needs a restore into a new volume or directory.
+func (h storedDatabase) remedyWithoutDump() string {
+	if h.replay == nil {
+		return "extract its files: " + h.extractFilesCommand()
+	}
+	newLocation := cmp.Or(h.source.Location(), "/srv/"+h.source.Name) + "_copy"
+	if h.source.Kind == state.DataVolume {
+		newLocation = path.Base(newLocation)
+	}
+	restore := cmdline.PlanRestore(state.TimeArgument(h.replay.Target), h.source.ID()+"="+newLocation)
+	return "restore a copy of its files as of that time: " + restore.String()
+}
+
 func (h storedDatabase) describe() string {
 	if h.source.Dump != nil {
 		return h.source.ID()
@@ -321,7 +336,7 @@ func (s *Commands) dumpViaTemporaryServer(ctx context.Context, opts DumpOptions,
 		Replay: h.replay}
 	err = effects.New(s.EffectsOptions()).Drills.DumpDatabase(ctx, stored, opts.Database, opts.Table, out)
 	summary := h.db.Words() + " could not be dumped"
-	remedy := "extract its files: " + h.extractFilesCommand()
+	remedy := h.remedyWithoutDump()
 	var failure *trial.DatabaseError
 	var repoErr *repoerr.Error
 	switch {

@@ -134,7 +134,7 @@ func failureCause(e hookEvent) string {
 
 // maxRemedyLength is the length of the longest remedy that fits a notification on a phone. A longer one is replaced,
 // because a truncated command is worse than none.
-const maxRemedyLength = 300
+const maxRemedyLength = 450
 
 // remedyForNotification returns remedy without secrets and with a command to run. It returns "requeen status" if remedy
 // is empty or too long.

@@ -14,8 +14,11 @@ func TestRestoreCommandsKeepAsOf(t *testing.T) {
 	out := &strings.Builder{}
 	screen := Screen{Out: out, Invocation: cmdline.Invocation{AsOf: "/then"}}
 	screen.WriteFoundFiles([]FoundFile{{Version: Version{Source: "volume.files"}, LastBackup: "b"}}, false)
-	screen.WriteTableRestoreCommand(&RowCountHistory{Source: "volume.db", Spans: []RowCountSpan{{}}}, state.Backup{ID: "b"})
+	screen.WriteTableRestoreCommand(&RowCountHistory{Source: "volume.db", Spans: []RowCountSpan{{}}}, state.Backup{ID: "b"}, true)
 	if text := out.String(); strings.Count(text, "requeen apply -as-of=/then -restore=b -only=volume.") != 2 {
+		t.Error(text)
+	}
+	if text := out.String(); !strings.Contains(text, "requeen apply -as-of=/then -restore=TIME -only=volume.db") {
 		t.Error(text)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/verdict"
@@ -111,8 +112,16 @@ func (s Screen) WriteRowCountHistory(h *RowCountHistory) {
 	s.printf("\n\n")
 }
 
-// WriteTableRestoreCommand writes the command that restores a table's source from a backup.
-func (s Screen) WriteTableRestoreCommand(h *RowCountHistory, b state.Backup) {
+// WriteTableRestoreCommand writes the command that restores a table's source from a backup. If WAL is stored
+// after that backup, the command that keeps the commits up to the loss comes first.
+func (s Screen) WriteTableRestoreCommand(h *RowCountHistory, b state.Backup, hasLaterCommits bool) {
+	if hasLaterCommits {
+		s.paragraph("", plain("To restore all of "+h.Source+" with every commit up to the loss, name the second before it:"))
+		s.Offer("", b.RestoreOf(h.Source).From(cmdline.AnyTime))
+		s.paragraph("", "If you can't tell that time, restore the backup, which discards all later writes:")
+		s.Offer("", b.RestoreOf(h.Source))
+		return
+	}
 	s.paragraph("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+
 		" lost its rows, which discards all later writes:"))
 	s.Offer("", b.RestoreOf(h.Source))

@@ -1,5 +1,6 @@
-// Package advice checks the restores that messages recommend, before their commands are written. The package has no
-// rules of its own: it asks the planner, and gives the planner's reason and remedy in place of a refused restore.
+// Package advice checks the restores that messages recommend, before their commands are written. It asks the planner,
+// and gives the planner's reason and remedy in place of a refused restore. The planner checks services only in a
+// decrypted backup, so objects.go derives two of those refusals from the manifest.
 package advice
 
 import (
@@ -22,9 +23,11 @@ const maxPlannedCommands = 50
 // Checker finds out whether the planner would accept a restore, given one configuration and one observation.
 type Checker struct {
 	in plan.Input
-	// ignoresOutages is set if the swarm may change before the user types a command. Only refusals that the backups or
-	// the configuration cause count then.
+	// ignoresOutages is set if the swarm may change before the user types a command. Only refusals that the backups, the
+	// configuration or an unreachable host cause count then.
 	ignoresOutages bool
+	// cluster returns the configuration joined with the observation.
+	cluster func() *cluster.Cluster
 	// deployedApplications returns the names of the swarm's applications.
 	deployedApplications func() []string
 
@@ -38,18 +41,18 @@ type Checker struct {
 // NewCheckerForNow returns a Checker for commands that the user would type right away. The observation
 // must include the hosts' storage. Only the input's Config, State and Now are used.
 func NewCheckerForNow(in plan.Input) *Checker {
+	joined := sync.OnceValue(func() *cluster.Cluster { return cluster.Join(in.Config, in.State) })
 	return &Checker{
-		in: plan.Input{Config: in.Config, State: in.State, Now: in.Now},
-		deployedApplications: sync.OnceValue(func() []string {
-			return cluster.Join(in.Config, in.State).Sources.ApplicationNames()
-		}),
+		in:                   plan.Input{Config: in.Config, State: in.State, Now: in.Now},
+		cluster:              joined,
+		deployedApplications: sync.OnceValue(func() []string { return joined().Sources.ApplicationNames() }),
 		refusalByRequest:     map[string]*cluster.Unmet{},
 		explanationByCommand: map[string]string{},
 	}
 }
 
 // NewCheckerForAfterRun returns a Checker for commands that the user would type after a run. It refuses only those
-// that the backups or the configuration rule out, whatever happens to the swarm.
+// that the backups, the configuration or an unreachable host rule out, whatever happens to the swarm.
 func NewCheckerForAfterRun(in plan.Input) *Checker {
 	c := NewCheckerForNow(in)
 	c.ignoresOutages = true
@@ -79,7 +82,7 @@ func (c *Checker) isRefused(r cmdline.Restore) bool { return c.planOrReuseRefusa
 // planOrReuseRefusal returns why the planner refuses a request, and caches the answer. The result is nil if the request is
 // accepted, if it has a placeholder, and if maxPlannedCommands requests have already been planned.
 func (c *Checker) planOrReuseRefusal(r cmdline.Restore) *cluster.Unmet {
-	if r.Backup == cmdline.AnyBackup || r.Onto == cmdline.AnyNode {
+	if r.HasPlaceholder() {
 		return nil
 	}
 	c.mu.Lock()
@@ -97,10 +100,13 @@ func (c *Checker) planOrReuseRefusal(r cmdline.Restore) *cluster.Unmet {
 // request that restores the swarm, because the outcome depends on host checks that only the real plan performs.
 // alternatives checks the restores in the refusal's remedy.
 func (c *Checker) plannerRefusal(r cmdline.Restore, alternatives cmdline.Advisor) *cluster.Unmet {
+	if u := c.unreadSourceRefusal(r); u != nil {
+		return u
+	}
 	data, hasData := c.dataOnlyRequest(r)
 	if c.ignoresOutages || restoresSwarm(r) {
 		if !hasData || !c.isRefusedWithoutSwarm(data) {
-			return nil
+			return c.unreachableHostRefusal(r, alternatives)
 		}
 		if restoresSwarm(r) {
 			data = r
@@ -114,7 +120,10 @@ func (c *Checker) plannerRefusal(r cmdline.Restore, alternatives cmdline.Advisor
 			return u.Code != diag.RollbackUnfinished && u.Code != diag.OtherMajorVersion
 		})
 	}
-	return lists.FindPointer(refusals, func(*cluster.Unmet) bool { return true })
+	if len(refusals) > 0 {
+		return &refusals[0]
+	}
+	return c.inactiveNodeRefusal(r, data)
 }
 
 // isBackupOrDataUnfit reports whether the planner refused because the backup or its data is unusable for the request.
@@ -140,9 +149,7 @@ func (c *Checker) dataOnlyRequest(r cmdline.Restore) (data cmdline.Restore, hasD
 	for _, held := range c.namedBackup(r.Backup).Data {
 		isNamed := state.AnyPatternMatchesID(r.Only, "application."+held.Application)
 		isMissing := slices.Contains(r.Only, plan.PartMissing) && !c.mayBeDeployed(held.Application)
-		isCurrent := !held.Missing && !held.IsLeftBehind && !held.Unused
-		isNeeded := held.Kind != state.DataImage && isCurrent && !held.Durability.IsDisposable()
-		if held.Found && isNeeded && (isNamed || isMissing) {
+		if isApplicationData(held) && !held.Missing && (isNamed || isMissing) {
 			data.Only = append(data.Only, held.ID())
 		}
 	}

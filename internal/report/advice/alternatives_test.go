@@ -96,3 +96,13 @@ func TestAPlanGivesTheReasonInPlaceOfARefusedRestore(t *testing.T) {
 		t.Error("a refused restore is offered")
 	}
 }
+
+func TestARollbackToABackupThatCouldNotReadItsDataIsRefused(t *testing.T) {
+	in := caseInput(t, "data-restore")
+	b := &in.State.Repositories[0].Backups[0]
+	b.Data = append(b.Data, state.BackupData{Kind: state.DataVolume, Name: "wiki", Application: "wiki", Found: true, Missing: true})
+	got := NewCheckerForAfterRun(in).Refusal(cmdline.ApplyRestore(b.ID, "application.wiki"))
+	if !strings.Contains(got, "volume.wiki could not be read when that backup was made") {
+		t.Errorf("the refusal is %q", got)
+	}
+}

@@ -115,6 +115,7 @@ func (j *judge) noteUnusedSources(list []UnusedSource) {
 		condition += ", finish the interrupted restore with requeen apply, and then"
 	}
 	text := fmt.Sprintf("Backup %s holds %s, which no application uses any more.", id, words.Few(names, maxListedNames))
-	restore := j.cluster.History.RestoreArgumentForLostData(id, lists.Map(list, func(s UnusedSource) string { return s.Source })...)
-	j.find(Note, "", "", text, condition+": "+j.cluster.Advisor.Offer(cmdline.PlanRestore(restore, "missing")))
+	sources := lists.Map(list, func(s UnusedSource) string { return s.Source })
+	restore := j.cluster.History.WithStoredCommits(cmdline.PlanRestore(id, "missing"), sources...)
+	j.find(Note, "", "", text, condition+": "+j.cluster.Advisor.Offer(restore))
 }

@@ -105,9 +105,7 @@ func restoreRemedy(c *cluster.Cluster, baselines []lostSourceBackup) string {
 	if slices.ContainsFunc(baselines, isDirectory) {
 		remedy = "If the directory's disk is not mounted, mount it and restart the task. " + remedy
 	}
-	restore := backup.RestoreOf(parts...)
-	restore.Backup = c.History.RestoreArgumentForLostData(backup.ID, parts...)
-	return remedy + c.Advisor.Offer(restore)
+	return remedy + c.Advisor.Offer(c.History.WithStoredCommits(backup.RestoreOf(parts...)))
 }
 
 // wasDataMovedByHand reports whether a service that runs outside its home node has a current copy of all its data there,

@@ -248,7 +248,7 @@ func (r *Result) misplacementRemedies() (remedies []string) {
 		}
 		if r.NewestBackupID != "" {
 			remedies = append(remedies, "To restore the data on the node where the service runs now: "+
-				c.Advisor.Offer(cmdline.PlanRestore(r.RestoreArgument(), r.SourceIDsInBackup...)))
+				c.Advisor.Offer(c.History.WithStoredCommits(cmdline.PlanRestore(r.NewestBackupID, r.SourceIDsInBackup...))))
 		}
 		return remedies
 	case wouldLeaveOtherData && canBeBrought:
@@ -267,11 +267,6 @@ func (r *Result) misplacementRemedies() (remedies []string) {
 		remedies = append(remedies, r.moveDataRemedy())
 	}
 	return remedies
-}
-
-// RestoreArgument returns the value of -restore that brings the affected data back from NewestBackupID.
-func (r *Result) RestoreArgument() string {
-	return r.service.world.cluster.History.RestoreArgumentForLostData(r.NewestBackupID, r.SourceIDsInBackup...)
 }
 
 // moveDataRemedy returns the remedy that copies a misplaced service's data to the node where the service now runs. It

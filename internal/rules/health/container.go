@@ -71,7 +71,7 @@ func (j *judge) pendingContainerFinding(debt *state.Debt) Finding {
 	if answered := j.ContainerStatesByID[debt.ID()]; answered.Started != "" {
 		f.runningTaskOrStartIDs = []string{answered.Started}
 	}
-	f.markIfDiffersFromBackup(debt)
+	f.markIfDiffersFromBackup(debt, j.Advisor)
 	return f
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -25,6 +26,21 @@ func TestOnlyARestoreOfItsSourceEndsAFault(t *testing.T) {
 	}
 }
 
+func TestTheRestoreInAStoredFaultIsCheckedAgain(t *testing.T) {
+	fault := state.NewNotRestoredFault("To get it: ", "volume.web").Recommending(nil, cmdline.PlanRestore("b", "volume.web"))
+	record := state.Owed{Debts: []state.Debt{state.Debt{}.WithFaults(fault)}}
+	for refusal, want := range map[string]string{
+		"":                 "To get it: requeen plan -restore=b -only=volume.web",
+		"backup b is gone": "To get it: backup b is gone",
+	} {
+		advisor := func(cmdline.Restore) string { return refusal }
+		failing := FindingsThatFailApply(Judge(observed(), Expected{Owed: record, Advisor: advisor}))
+		if len(failing) != 1 || failing[0].Cause != want {
+			t.Errorf("the findings are %+v, want the cause %q", failing, want)
+		}
+	}
+}
+
 func TestFaultsAreMergedByTheirSubjects(t *testing.T) {
 	var record state.Owed
 	for _, f := range []state.Fault{state.NewNotRestoredFault("lacks ab", "volume.ab"), state.NewNotRestoredFault("lacks a", "volume.a"),
@@ -40,7 +56,7 @@ func TestNewTasksEndOnlyTheFaultsOfTheOldTasks(t *testing.T) {
 	debt := state.Debt{FaultRuns: []string{"old"}}.
 		WithFaults(state.Fault{Kind: state.FaultImage, Text: "image"}, state.NewNotRestoredFault("data", "volume.a"))
 	f := Finding{Running: 1, runningTaskOrStartIDs: []string{"new"}}
-	if f.markIfDiffersFromBackup(&debt); f.State != Differs || f.Cause != "data" {
+	if f.markIfDiffersFromBackup(&debt, nil); f.State != Differs || f.Cause != "data" {
 		t.Errorf("the finding is %+v", f)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -236,7 +237,7 @@ func AcceptProblemAdvice(s State, command string) string {
 
 // markIfDiffersFromBackup sets a running workload's state to Differs if its pending check records differences from the
 // restored backup. debt may be nil.
-func (f *Finding) markIfDiffersFromBackup(debt *state.Debt) {
+func (f *Finding) markIfDiffersFromBackup(debt *state.Debt, advisor cmdline.Advisor) {
 	if debt == nil || f.Running == 0 || f.State == WithoutData {
 		return
 	}
@@ -248,6 +249,9 @@ func (f *Finding) markIfDiffersFromBackup(debt *state.Debt) {
 		faults = faultsConcerningData(*debt)
 	}
 	if len(faults) > 0 {
+		if advisor != nil {
+			faults = lists.Map(faults, func(fault state.Fault) state.Fault { return fault.Rechecked(advisor) })
+		}
 		f.State, f.IsFinal = Differs, true
 		f.Cause, f.Remedy = strings.Join(state.UniqueFaultTexts(faults), state.FaultTextSeparator), ""
 		f.Debt, f.GiveUp = debt, dismissCheckCommand(debt)

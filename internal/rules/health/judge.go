@@ -112,7 +112,7 @@ func (j *judge) allFindings() (list []Finding) {
 	list = append(list, j.containerFindings()...)
 	if restoreCheck := j.pendingCheckByWorkloadID[state.Debt{}.ID()]; restoreCheck != nil && len(restoreCheck.Faults) > 0 {
 		f := Finding{Running: 1, Wanted: 1}
-		f.markIfDiffersFromBackup(restoreCheck)
+		f.markIfDiffersFromBackup(restoreCheck, j.Advisor)
 		list = append(list, f)
 	}
 	return list

@@ -71,7 +71,7 @@ func (j *judge) serviceFinding(a *state.Application) Finding {
 		}
 		running := lists.Filter(a.Tasks, func(t state.PlannedTask) bool { return t.Running })
 		f.runningTaskOrStartIDs = lists.Map(running, func(t state.PlannedTask) string { return t.ID })
-		f.markIfDiffersFromBackup(debt)
+		f.markIfDiffersFromBackup(debt, j.Advisor)
 	}
 	isAwaitedByRun := j.belongsToActiveRun(f.Debt) && f.State != Waits
 	isStoppedByRun := f.State == Stopped && j.ActiveRunDigest != ""

@@ -68,7 +68,8 @@ func (r Report) groupedDataLossWarnings(changes []state.DataChange) (list []Data
 	}
 	for _, group := range words.GroupBy(changes, key) {
 		c := group[0]
-		sources := words.Few(lists.Map(group, func(c state.DataChange) string { return c.Source }), maxListedNames)
+		sourceIDs := lists.Map(group, func(c state.DataChange) string { return c.Source })
+		sources := words.Few(sourceIDs, maxListedNames)
 		text := c.Application + " is gone, or no longer uses " + sources
 		part := "application." + c.Application
 		remedy := "If that was not on purpose: "
@@ -99,18 +100,23 @@ func (r Report) groupedDataLossWarnings(changes []state.DataChange) (list []Data
 			part = c.Source
 		}
 		marks := lists.Map(group, func(c state.DataChange) string { return c.Part })
-		switch names := tableNames(r.sourceCopyInBackup(c.Before, c.Source).BackupData, marks); {
+		before := r.sourceCopyInBackup(c.Before, c.Source)
+		switch names := tableNames(before.BackupData, marks); {
 		case c.Kind == state.SourceShrunk:
-			part = cmp.Or(c.Part, strings.Join(lists.Map(group, func(c state.DataChange) string { return c.Source }), ","))
-		case c.Kind == state.RowsUncounted:
-			remedy = "The output of the run says why. If rows are lost: "
+			part = cmp.Or(c.Part, strings.Join(sourceIDs, ","))
 		case len(names) > 0:
 			remedy = "The loss is in " + words.Few(names, maxListedNames) + ". " + remedy
 		}
-		restore := r.restoreOf(c.Before, strings.Split(part, ",")...).Excluding(r.sharedVolumeIDs(c)...)
+		if c.Kind == state.RowsUncounted { // Nothing shows a loss, so a restore would only discard writes.
+			remedy = "The output of the run says why. To see the last counts: requeen backup show " + c.Before + " -all"
+		} else {
+			isWhole := c.Kind == state.SourceAbandoned || c.Kind == state.SourceRenewed
+			restore := r.restoreOf(c.Before, strings.Split(part, ",")...).Excluding(r.sharedVolumeIDs(c)...)
+			remedy += foundLoss{before.backup, sourceIDs, isWhole}.offer(r.cluster, restore)
+		}
 		change.Problem = state.Problem{
 			Code:   diag.DataChanged,
-			Remedy: remedy + r.advisor.Offer(restore),
+			Remedy: remedy,
 			Text: fmt.Sprintf("%s. Backup %s has the earlier data, and stays until %s.",
 				text, c.Before, c.RetainedUntil().Format(time.DateOnly)),
 		}

@@ -202,7 +202,9 @@ func RecordApplications(b *state.Backup, services []state.Application, hasFoundD
 			return o == name || isRenamed
 		})
 		isReported := slices.ContainsFunc(b.Changes, func(c state.DataChange) bool {
-			return c.Application == name && c.Kind == state.SourceAbandoned && c.Before == last.ID
+			// If the last backup could not read a source, its change names an earlier one.
+			isNew := c.Before == last.ID || c.At.After(last.TakenAt)
+			return c.Application == name && c.Kind == state.SourceAbandoned && isNew
 		})
 		hasFinished := slices.ContainsFunc(services, func(a state.Application) bool {
 			return a.Finished && cmp.Or(a.Stack, a.Name) == name

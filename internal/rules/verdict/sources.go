@@ -220,9 +220,8 @@ func (j *judge) addMissingSourceFlaw(n *cluster.Need, s sourceWithBackups) {
 			f.remedy = "Its service does not have this data (" + diag.DataLeftBehind + "). " +
 				"To see the choices: requeen status"
 		} else if s.newestGoodBackup != nil && j.isSourceMissingOrEmpty(s) {
-			backup := j.Cluster.History.RestoreArgumentForLostData(s.newestGoodBackup.ID, s.id)
 			f.remedy = "To do without the source, leave it out of the configuration. To restore its last good copy: " +
-				j.Cluster.Advisor.Offer(cmdline.PlanRestore(backup, s.id))
+				j.Cluster.Advisor.Offer(j.Cluster.History.WithStoredCommits(cmdline.PlanRestore(s.newestGoodBackup.ID, s.id)))
 		}
 	case n.Newest.Source(s.id) == nil || n.Newest.Source(s.id).Skipped: // the obstacle no longer exists
 		f.remedy = backUpNowRemedy
@@ -365,7 +364,8 @@ func commaSeparatedShrunkPathIDs(d *state.BackupData) string {
 
 func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string) string {
 	part := cmp.Or(commaSeparatedShrunkPathIDs(d), d.ID())
-	if before := j.sourceCopyInBackup(from, d.ID()); before.BackupData != nil && d.Application != "" {
+	before := j.sourceCopyInBackup(from, d.ID())
+	if before.BackupData != nil && d.Application != "" {
 		was, _ := before.backup.ImageChange(*before.BackupData, func(name string) string {
 			if live := j.Cluster.Workloads.ServiceByName(name); live != nil {
 				return live.Image
@@ -376,8 +376,10 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 			part = "application." + d.Application
 		}
 	}
-	restore := "If data is lost: " +
-		j.Cluster.Advisor.Offer(j.restoreOf(from, part).Excluding(nestedSourceIDs(j.sourceCopyInBackup(from, d.ID()))...))
+	hasSameDatabase := before.BackupData != nil &&
+		slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return slices.Contains(before.Instances, i) })
+	lost := foundLoss{before: before.backup, sourceIDs: []string{d.ID()}, isWhole: !hasSameDatabase || len(d.Crashing) > 0}
+	restore := "If data is lost: " + lost.offer(j.Cluster, j.restoreOf(from, part).Excluding(nestedSourceIDs(before)...))
 	if len(d.Crashing) > 0 && from == "latest" {
 		restore = "The log of " + d.Crashing[0] + " says why. No backup has a good copy"
 	} else if len(d.Crashing) > 0 {
@@ -386,7 +388,7 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 	if d.Replaces != "" && d.Replaces != d.ID() {
 		good := j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool { return b.HoldsWhole(d.Replaces) })
 		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: " +
-			j.Cluster.Advisor.Offer(j.restoreOf(backupIDOrLatest(good), d.Replaces))
+			j.Cluster.Advisor.Offer(j.Cluster.History.WithStoredCommits(j.restoreOf(backupIDOrLatest(good), d.Replaces)))
 	}
 	if advice := state.DeclareDisposableAdvice(d.ID()); advice != "" && len(d.OtherApplications)+len(d.Instances) == 0 {
 		restore += ". " + advice

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
@@ -91,7 +90,7 @@ type Report struct {
 	lastGoodBackupTimeByBlock map[string]time.Time          // the time of each block's newest good backup
 	unrepairedChangesByBlock  map[string][]state.DataChange // the unrepaired data changes in each block's newest good backup
 	backupsByID
-	advisor cmdline.Advisor // checks the restores that Changes recommends
+	cluster *cluster.Cluster // the cluster for which DataLossWarnings recommends restores
 }
 
 // Judge decides for each application whether the backups protect it, and finds the flaws of the backups and
@@ -119,7 +118,7 @@ func Judge(in Input) Report {
 	j.checkMisplacedServices()
 	j.checkDrills()
 	r := j.buildReport(protections)
-	r.advisor = in.Cluster.Advisor
+	r.cluster = in.Cluster
 	return r
 }
 

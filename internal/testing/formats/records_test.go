@@ -33,6 +33,13 @@ func TestRestoreRecordsAreRead(t *testing.T) {
 	}
 }
 
+func TestTheAdviceOfAStoredFaultIsRead(t *testing.T) {
+	fault := decode[state.Fault](t, readFile(t, testdata, "restore-records", "fault-advice.json"))
+	stored := fault.Text
+	fault.Text = ""
+	expectEqual(t, "the text", fault.Rechecked(nil).Text, stored)
+}
+
 func TestStateRecordWithUnfinishedMaintenanceIsRead(t *testing.T) {
 	type node struct {
 		Name, Availability string

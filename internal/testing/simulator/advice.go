@@ -121,6 +121,7 @@ func (r *Run) followRemedies(problems []finding, tried map[subject][]string) {
 	subjectOf := func(f finding) subject { return subject{r.mentionedIn(f.Text), f.Code} }
 	commandsOf := func(f finding) []string {
 		all := lists.Map(remedyPattern.FindAllStringSubmatch(f.Remedy, -1), func(m []string) string { return m[1] + m[2] + m[3] })
+		all = slices.DeleteFunc(all, func(command string) bool { return strings.Contains(command, "-restore=TIME") })
 		return without(all, []string{plainApply, "requeen plan"})
 	}
 	untried := func(f finding) []string { return without(commandsOf(f), tried[subjectOf(f)]) }

@@ -39,7 +39,8 @@ func printedRestores(text string) (list []printedRestore) {
 			return !strings.HasPrefix(flag, "-approve=") && flag != "-auto-approve" && flag != "-out"
 		})
 		backup := flagValue(flags, "-restore=")
-		hasPlaceholder := backup == "ID" || slices.Contains(flags, "-onto=NODE") || slices.Contains(flags, "-only=volume.NAME")
+		hasPlaceholder := backup == "ID" || backup == "TIME" ||
+			slices.Contains(flags, "-onto=NODE") || slices.Contains(flags, "-only=volume.NAME")
 		if backup == "" || hasPlaceholder {
 			continue
 		}

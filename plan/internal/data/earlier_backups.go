@@ -120,7 +120,7 @@ func (p *DestinationResolver) WarnOfDataNotInBackup(c *lineage.Candidate, target
 		if other := p.NewestOtherBackupWithSource(id, c.Backup, d.Block); other != nil {
 			also = ". Backup " + other.ID + " (" + words.Span(p.In.Now.Sub(other.TakenAt)) +
 				" old) has it. To restore it once the swarm is back: " +
-				cmdline.PlanRestore(p.Cluster.History.RestoreArgumentForLostData(other.ID, id), id).String()
+				p.Cluster.History.WithStoredCommits(cmdline.PlanRestore(other.ID, id)).String()
 		}
 		p.AddHazard(diag.DataNotHeld, 0, target.Declared.Name,
 			"Backup %s does not hold %s. Services that use it start with their current data, or with none%s",
@@ -152,8 +152,12 @@ func (p *DestinationResolver) remedyForSourceNotInBackup(id string, current *sta
 			id = other.CopyOf(*listed).ID()
 		}
 		has := fmt.Sprintf("Backup %s (%s old) has it: ", other.ID, words.Span(p.In.Now.Sub(other.TakenAt)))
-		offer := p.In.Advisor.OfferIfAccepted(has, cmdline.PlanRestore(other.ID, id))
-		return cmp.Or(offer, "To see the other backups: requeen backup list") + "."
+		restore := cmdline.PlanRestore(other.ID, id)
+		// Data that still exists is to go back to an earlier state, which all stored commits would undo.
+		if held := other.Source(id); held != nil && p.Cluster.Locator.PresenceOnHosts(other, *held) != state.Present {
+			restore = p.Cluster.History.WithStoredCommits(restore)
+		}
+		return cmp.Or(p.In.Advisor.OfferIfAccepted(has, restore), "To see the other backups: requeen backup list") + "."
 	}
 	return "Use another backup."
 }

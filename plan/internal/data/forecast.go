@@ -164,7 +164,7 @@ func (p *Planner) lostManagerDataRemedy(world *forecast.World, r forecast.Result
 		return fmt.Sprintf("If %s is gone for good, "+
 			"add replaces = [%[1]q] to the block of its replacement, and then: requeen apply", home.Name)
 	case r.NewestBackupID != "":
-		return "To restore the data: " + p.Offer(cmdline.PlanRestore(r.RestoreArgument(), r.SourceIDsInBackup...))
+		return "To restore the data: " + p.OfferLostData(cmdline.PlanRestore(r.NewestBackupID, r.SourceIDsInBackup...))
 	}
 	return ""
 }

@@ -198,6 +198,9 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 		}
 		return (isDamaged || b.Grade(id) > grade) && isBeforeLoss
 	})
+	if better != nil && held.LostSince != "" {
+		better = cmp.Or(p.repairedCopy(holder.Backup, better.Backup, id), better)
+	}
 	offer := ""
 	subject := fmt.Sprintf("The copy of %s in backup %s", id, holder.Backup.ID)
 	if better != nil {

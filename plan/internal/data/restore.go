@@ -168,11 +168,13 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 		p.AddHazard(diag.DataReplaced, id, d.Destination.Node,
 			"The current data of %s on %s is replaced by %s %s ago (%s). It is moved aside, not deleted%s",
 			where, d.Destination.Node, those, words.Span(p.In.Now.Sub(asOf)), words.Time(asOf), unseen)
+	case d.BackupRecord.Shared: // A share outlives the hosts, so its data is newer than any backup.
+		p.AddHazard(diag.DataKept, id, d.Destination.Node, "If the share %s holds any data, that data is kept and "+
+			"nothing is restored", where)
 	default:
-		backup := p.Cluster.History.RestoreArgumentForLostData(b.ID, d.BackupRecord.ID())
 		p.AddHazard(diag.DataKept, id, d.Destination.Node, "If %s on %s holds any data, that data is kept and nothing is "+
 			"restored. To replace it: %s", where, d.Destination.Node,
-			p.Offer(cmdline.PlanRestore(backup, d.BackupRecord.ID())))
+			p.OfferLostData(cmdline.PlanRestore(b.ID, d.BackupRecord.ID())))
 	}
 }
 
@@ -231,7 +233,7 @@ func (p *Planner) warnOfCopyFromOtherMachine(from *lineage.Candidate, held state
 		isBeforeRecovery := !mayBeOfTrial && b.Epoch != from.Backup.Epoch && b.TakenAt.Before(from.Backup.TakenAt)
 		wasRecovered := isBeforeRecovery && !held.IsSuspect() // A volume that the recovery left out has shrunk.
 		hasGoodCopy := b.HoldsAny(id) && !b.Source(id).IsSuspect()
-		if !hasGoodCopy || wasRecovered {
+		if !hasGoodCopy || wasRecovered || b.ID == from.Backup.ID {
 			return false
 		}
 		return !b.Source(id).SamePlace(&held) && !p.descendsViaRestore(from.Backup, held, b)
@@ -257,26 +259,26 @@ func (p *Planner) warnOfCopyFromOtherMachine(from *lineage.Candidate, held state
 		Remedy: "To restore that one instead: " + p.Offer(cmdline.PlanRestore(other.Backup.ID, id))})
 }
 
-// descendsViaRestore reports whether held is a good copy from the host that replaced the host in the backup earlier, and
-// was read after a restore had moved the data to the new host. If the new host is lost too, and with it the record of
-// that restore, the two manifests are compared instead.
+// descendsViaRestore reports whether the host in the backup earlier is lost, and held is a good copy that was read after
+// a restore had moved the data to another host. If that host is lost too, and with it the record of the restore, the
+// two manifests are compared instead.
 func (p *Planner) descendsViaRestore(from *state.Backup, held state.BackupData, earlier *state.Backup) bool {
 	n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
 	if n == nil || held.IsSuspect() {
 		return false
 	}
 	former := earlier.Source(held.ID())
-	isSuccessor := p.Cluster.Membership.Successor(former.Node, former.NodeID) == n
-	if held.Machine != state.MachineMark(n.Host.MachineID) {
-		if !isSuccessor || earlier.Epoch != from.Epoch {
-			return false
-		}
-		return earlier.TakenAt.Before(from.TakenAt) && descendsFromCopy(&held, former)
+	heir := p.Cluster.Membership.Successor(former.Node, former.NodeID)
+	hasNewMachine := heir != nil && heir.Host.MachineID != "" && former.Machine != state.MachineMark(heir.Host.MachineID)
+	if heir != n && !hasNewMachine {
+		return false
 	}
-	return isSuccessor &&
-		slices.ContainsFunc(n.FinishedRestoresSince(held.ID(), earlier.TakenAt), func(r state.HostRestore) bool {
-			return !r.IsPartial && !r.IsDoneSince(held.TakenAt)
-		})
+	if held.Machine != state.MachineMark(n.Host.MachineID) {
+		return earlier.Epoch == from.Epoch && earlier.TakenAt.Before(from.TakenAt) && descendsFromCopy(&held, former)
+	}
+	return slices.ContainsFunc(n.FinishedRestoresSince(held.ID(), earlier.TakenAt), func(r state.HostRestore) bool {
+		return !r.IsPartial && !r.IsDoneSince(held.TakenAt)
+	})
 }
 
 // warnOfPlacementConflicts adds hazards for the services that may not start on the node to which d is restored. If a
@@ -483,7 +485,7 @@ func (p *DestinationResolver) DescribeLostAnonymousVolume(b *state.Backup, held 
 		"because the engine of %s is restarted. Its files remain on that node, in the volume %s. "+
 		"Mount that volume, or restore them: %s", v.Service, v.Target, n.Declared.Name,
 		cmp.Or(n.AnonymousVolumeName(v), held.Anonymous),
-		p.Offer(cmdline.PlanRestore(p.Cluster.History.RestoreArgumentForLostData(b.ID, held.ID()), held.ID())))
+		p.OfferLostData(cmdline.PlanRestore(b.ID, held.ID())))
 }
 
 // describeDisplacedAnonymousVolume returns a sentence on what happens to the newer data that a service has at the mount point of

@@ -71,6 +71,11 @@ func New(in Input) *Draft {
 // Offer returns the command of a restore that the user can type next, or the reason why it would be refused.
 func (p *Draft) Offer(r cmdline.Restore) string { return p.In.Advisor.Offer(r) }
 
+// OfferLostData is Offer for a restore of lost data from a backup's ID. The command also brings the stored commits.
+func (p *Draft) OfferLostData(r cmdline.Restore, sourceIDs ...string) string {
+	return p.Offer(p.Cluster.History.WithStoredCommits(r, sourceIDs...))
+}
+
 // OnlyAsTyped returns the values of -only before their selectors were expanded to sources.
 func (p *Draft) OnlyAsTyped() []string { return p.unexpandedOnlyFlagValues }
 

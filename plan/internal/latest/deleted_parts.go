@@ -392,12 +392,17 @@ func (p *Search) WarnOfEarlierDeletions(b *state.Backup) {
 	for _, d := range deleted(older.Backup) {
 		ids = append(ids, d.ID())
 	}
+	excluded := lists.Filter(ids, func(id string) bool { return state.AnyPatternMatchesID(p.In.Exclude, id) })
+	ids = lists.Filter(ids, func(id string) bool { return !slices.Contains(excluded, id) })
+	if len(ids) == 0 {
+		return
+	}
+	restore := cmdline.PlanRestore(older.Backup.ID, selection.SelectAllMissingParts).Excluding(excluded...)
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 		Code: diag.OlderHoldsData,
 		Text: fmt.Sprintf("%s %s already missing when backup %s was made, and %s not restored.", words.Few(ids, 8),
 			words.Plural(len(ids), "was", "were"), b.ID, words.Plural(len(ids), "is", "are")),
-		Remedy: "If you need that data: " +
-			p.Offer(cmdline.PlanRestore(older.Backup.ID, selection.SelectAllMissingParts)),
+		Remedy: "If you need that data: " + p.OfferLostData(restore, ids...),
 	})
 }
 

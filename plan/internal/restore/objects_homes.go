@@ -273,7 +273,7 @@ func (b objectData) warnOfConflictingDataCopies(h cluster.Home) {
 				diag.DataLeftBehind+") until you choose a copy.")
 		} else if holder != nil {
 			b.warnOfWritesLeftOnHost(h, host, "That copy no longer exists. To restore it from its last backup: "+
-				b.Offer(cmdline.PlanRestore(holder.ID, id)))
+				b.OfferLostData(cmdline.PlanRestore(holder.ID, id)))
 		}
 	}
 }

@@ -58,7 +58,7 @@ func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 		} else if n != nil && n.PresenceOf(d, state.BackupData{}) == state.Absent && !b.from.Backup.HoldsAny(d.ID()) {
 			b.refuse(s, fmt.Sprintf("To start it with an empty volume, apply with %s. Or restore its data first: %s",
 				selection.ApproveLossFlag([]string{d.ID()}),
-				b.Offer(cmdline.PlanRestore(b.Cluster.History.RestoreArgumentForLostData(other.Backup.ID, d.ID()), d.ID()))),
+				b.OfferLostData(cmdline.PlanRestore(other.Backup.ID, d.ID()))),
 				"Service %s would start with an empty volume: "+
 					"%s no longer exists on %s, and backup %s does not have its data",
 				s.Name, d.Volume, d.Node, b.parts.Backup)

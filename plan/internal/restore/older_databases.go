@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/plan/internal/latest"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // A recovery may take a database's files from an older backup than the swarm state. Only the release that wrote those
@@ -107,7 +109,8 @@ func (p *Planner) addOlderDatabaseSpecSteps(r *data.Restore) {
 				Code: diag.ServiceWontRun,
 				Text: fmt.Sprintf("%s gets the files of backup %s, but keeps its newer definition. %s",
 					s.Words(), id, why),
-				Remedy: "If it does not start: " + p.Offer(cmdline.ApplyRestore(id, "service."+s.Name, s.source)),
+				Remedy: "If it does not start, roll back its whole application: " + p.OfferLostData(
+					cmdline.ApplyRestore(id, selection.ApplicationPrefix+cmp.Or(a.Stack, a.Name)), s.source),
 			})
 			continue
 		}

@@ -69,10 +69,10 @@ func (p *Planner) faultsForDataOnlyInOtherBackups(r *data.Restore) (faults []sta
 				share = ", and the network share may no longer have the data"
 			}
 			text := fmt.Sprintf("%s is not restored: backup %s does not include it%s. "+
-				"Backup %s of block %q (%s old) has it: %s",
-				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.In.Now.Sub(b.TakenAt)),
-				p.Offer(cmdline.ApplyRestore(p.Cluster.History.RestoreArgumentForLostData(b.ID, held.ID()), held.ID())))
-			faults = append(faults, state.NewNotRestoredFault(text, held.ID()))
+				"Backup %s of block %q (%s old) has it: ",
+				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.In.Now.Sub(b.TakenAt)))
+			restore := p.Cluster.History.WithStoredCommits(cmdline.ApplyRestore(b.ID, held.ID()))
+			faults = append(faults, state.NewNotRestoredFault(text, held.ID()).Recommending(p.In.Advisor, restore))
 		}
 	}
 }

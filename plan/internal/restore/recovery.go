@@ -42,8 +42,8 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 	for _, held := range c.Backup.Data {
 		d, _ := p.Cluster.Locator.CurrentLocationOf(c.Backup, held)
 		leaveOut := func(text string) { lacks = append(lacks, state.NewNotRestoredFault(text, held.ID())) }
-		restore := func() string {
-			return p.Cluster.History.RestoreArgumentForLostData(cmp.Or(held.Earlier, c.Backup.ID), held.ID())
+		restore := func() cmdline.Restore {
+			return p.Cluster.History.WithStoredCommits(cmdline.PlanRestore(cmp.Or(held.Earlier, c.Backup.ID), held.ID()))
 		}
 		switch n := p.Cluster.Membership.Node(d.Node); {
 		case held.Kind == state.DataImage || !p.places.RestoredWithSwarmFilter(c)(held.ID()):
@@ -54,7 +54,7 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 			isThisSource := func(id string) bool { return id == held.ID() }
 			if u := p.places.RefuseUnmountedShares(c.Backup, isThisSource, p.Cluster.Membership.Nodes); u != nil {
 				leaveOut(fmt.Sprintf("%s Mount the share on that host, then start its services again. "+
-					"If its data is lost, restore it afterwards: %s", u.Reason, cmdline.PlanRestore(restore(), held.ID())))
+					"If its data is lost, restore it afterwards: %s", u.Reason, restore()))
 			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
 				lost = append(lost, held.ID())
 			} else if text := p.places.DescribeLostAnonymousVolume(c.Backup, held, n); text != "" {
@@ -64,8 +64,7 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 		case !held.Shared && (n == nil || n.IsManager()) && !to.ServicesKnown: // Otherwise the forecast names its service.
 			leaveOut(fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. "+
 				"To restore it on another node, remove the block of %[2]s, add replaces = [%[2]q] to the other "+
-				"node's block, and plan again. Afterwards run: %s", held.ID(), held.Node,
-				cmdline.PlanRestore(restore(), held.ID())))
+				"node's block, and plan again. Afterwards run: %s", held.ID(), held.Node, restore()))
 		}
 	}
 	for _, u := range p.places.CheckReplacementHosts(c.Backup, to.Services, p.Cluster.Membership.Nodes) {
@@ -81,7 +80,7 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 		if len(lost) > 0 {
 			text := fmt.Sprintf("%s %s not restored. %s Once that is fixed: %s",
 				words.Few(lost, 8), words.Plural(len(lost), "is", "are"), why,
-				cmdline.PlanRestore(p.Cluster.History.RestoreArgumentForLostData(c.Backup.ID, lost...), lost...))
+				p.Cluster.History.WithStoredCommits(cmdline.PlanRestore(c.Backup.ID, lost...)))
 			lacks = append(lacks, p.faultsForLostSources(c.Backup, lost, text)...)
 		}
 	} else {
@@ -219,14 +218,14 @@ func (p *Planner) faultsForUnreadSources(r data.Restore) (faults []state.Fault) 
 		}
 		b := p.places.LendingBackupByID(r.From, held.Earlier).Backup
 		text := fmt.Sprintf("%s is not restored: it could not be read when backup %s was made.", held.ID(), b.ID)
-		sources := []string{held.ID()}
+		fault := state.NewNotRestoredFault(text, held.ID())
 		if other := p.places.NewestOtherBackupWithSource(held.ID(), b, b.Backup); other != nil {
 			id := other.CopyOf(held).ID()
-			text += fmt.Sprintf(" Backup %s (%s old) has it: %s", other.ID, words.Span(p.In.Now.Sub(other.TakenAt)),
-				p.Offer(cmdline.PlanRestore(p.Cluster.History.RestoreArgumentForLostData(other.ID, id), id)))
-			sources = lists.AppendIfAbsent(sources, id)
+			fault.Text += fmt.Sprintf(" Backup %s (%s old) has it: ", other.ID, words.Span(p.In.Now.Sub(other.TakenAt)))
+			fault.Sources = lists.AppendIfAbsent(fault.Sources, id)
+			fault = fault.Recommending(p.In.Advisor, p.Cluster.History.WithStoredCommits(cmdline.PlanRestore(other.ID, id)))
 		}
-		faults = append(faults, state.NewNotRestoredFault(text, sources...))
+		faults = append(faults, fault)
 	}
 	return faults
 }

@@ -371,17 +371,18 @@ func (p *ReplacementHostRestorer) belongsOnReplacementHosts(hosts []*cluster.Nod
 	}
 	if !belongs && !p.Cluster.Durability.IsDisposableInBackup(held) &&
 		slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID)) {
+		const purpose = "To restore the data on that node: "
+		restore := p.Cluster.History.WithStoredCommits(cmdline.PlanRestore(cmp.Or(held.Earlier, b.ID), held.ID()))
 		h := document.Hazard{
 			Code: diag.DataLeftBehind,
 			Node: d.Node,
 			Text: fmt.Sprintf("%s was on %s, whose host is lost. Its service now runs on %s, without this data.",
 				held.ID(), held.Node, d.Node),
-			Remedy: "To restore the data on that node: " + p.Offer(cmdline.PlanRestore(
-				p.Cluster.History.RestoreArgumentForLostData(cmp.Or(held.Earlier, b.ID), held.ID()), held.ID())),
+			Remedy: purpose + p.Offer(restore),
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
 		p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults = append(p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults,
-			state.NewNotRestoredFault(h.Text+" "+h.Remedy, held.ID()))
+			state.NewNotRestoredFault(h.Text+" "+purpose, held.ID()).Recommending(p.In.Advisor, restore))
 	}
 	return belongs
 }

@@ -131,7 +131,7 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 		return "To start it empty: " + excludeDataCommand(r)
 	}
 	return fmt.Sprintf("To restore the data on %s: %s",
-		heir.Declared.Name, p.Offer(cmdline.ApplyRestore(r.RestoreArgument(), r.SourceIDsInBackup...)))
+		heir.Declared.Name, p.OfferLostData(cmdline.ApplyRestore(r.NewestBackupID, r.SourceIDsInBackup...)))
 }
 
 // excludeDataCommand returns the command that lets the given services start without their data.

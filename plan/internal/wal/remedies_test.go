@@ -2,10 +2,13 @@ package wal_test
 
 import (
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan/document"
@@ -87,5 +90,44 @@ func TestRemedyFollowsARestoreToBeforeTheNewestBackup(t *testing.T) {
 	got := cluster.Join(in.Config, in.State).History.RestoreArgumentForLostData(plantest.Aged(5*time.Hour).ID, "volume.pg")
 	if want := state.TimeArgument(ago(0)); got != want {
 		t.Errorf("the remedy has -restore=%s, want the end of the new timeline, %s", got, want)
+	}
+}
+
+func TestRestoreOfLostDataKeepsItsScope(t *testing.T) {
+	named, end := plantest.Aged(5*time.Hour).ID, state.TimeArgument(ago(time.Hour))
+	for isLeftBehind, want := range map[bool]string{false: end, true: named} {
+		in := inputWith(t, running(func(st *state.State, _ *state.LocalDatabase) {
+			st.Repositories[0].Backups[0].Data[0].IsLeftBehind = isLeftBehind
+		}), pointInTimeBlock)
+		asked := cmdline.ApplyRestore(named, "application.db").Excluding("volume.shared")
+		got := cluster.Join(in.Config, in.State).History.WithStoredCommits(asked, "volume.pg")
+		if got.String() != asked.From(want).String() {
+			t.Errorf("the restore is %s, want %s", got, asked.From(want))
+		}
+	}
+}
+
+func TestAdviceForLostRowsKeepsTheCommitsBeforeTheLoss(t *testing.T) {
+	good := plantest.Aged(5 * time.Hour).ID
+	instances := []state.Instance{{Kind: state.PostgreSQL, Directory: ".", Mark: "one"}}
+	loseRows := func(st *state.State, _ *state.LocalDatabase) {
+		suspect, before := baseBackup(st, 2*time.Hour), baseBackup(st, 5*time.Hour)
+		suspect.Data[0].Suspect, suspect.Data[0].LostSince = "has lost rows", good
+		suspect.Data[0].Instances, before.Data[0].Instances = instances, instances
+		plantest.Keep(st, suspect, before)
+		st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 30*time.Hour, time.Hour)}
+	}
+	for block, want := range map[string][]string{pointInTimeBlock: {cmdline.AnyTime, good}, "": {good}} {
+		in := inputWith(t, running(loseRows), block)
+		c := cluster.Join(in.Config, in.State)
+		var got []string
+		for _, f := range verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(in.Now, nil), Now: in.Now}).Flaws {
+			for _, match := range regexp.MustCompile(`-restore=(\S+) -only=volume.pg`).FindAllStringSubmatch(f.Remedy(), -1) {
+				got = append(got, match[1])
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("with the block %q, the advice restores %q, want %q", block, got, want)
+		}
 	}
 }
