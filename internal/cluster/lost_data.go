@@ -2,12 +2,11 @@ package cluster
 
 import (
 	"slices"
-	"time"
 
 	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/state/walchain"
 )
 
 // WithStoredCommits returns a restore of lost data from a backup's ID, changed so that it also brings the commits that
@@ -29,16 +28,9 @@ func (bh *BackupHistory) WithStoredCommits(r cmdline.Restore, sourceIDs ...strin
 
 // HasCommitsAfter reports whether stored WAL continues a database in one of a backup's sources.
 func (bh *BackupHistory) HasCommitsAfter(b *state.Backup, sourceIDs ...string) bool {
-	for _, held := range b.Data {
-		if !slices.Contains(sourceIDs, held.ID()) || held.IsLeftBehind {
-			continue
-		}
-		for _, db := range held.PostgreSQLPrimaries() {
-			base, isBase := walchain.BaseIn(b.ID, held, db.Name)
-			if _, hasRoute := WALArchive(bh.Declared, bh.Observed, db.Name).RouteTo(base, time.Time{}); isBase && hasRoute {
-				return true
-			}
-		}
-	}
-	return false
+	chooser := NewChooser(bh.Declared, bh.Observed, bh.newestSelector())
+	hasWAL := func(r restorepoint.Reach) bool { return !r.Until.IsZero() }
+	return slices.ContainsFunc(b.Data, func(held state.BackupData) bool {
+		return slices.Contains(sourceIDs, held.ID()) && slices.ContainsFunc(chooser.PointOf(b, held, true).Databases, hasWAL)
+	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/command/drill"
 	"github.com/requeen/requeen/internal/output/terminal"
@@ -78,6 +79,7 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 			return err
 		}
 	}
+	open.ReplaysWAL = cluster.StoresWAL(open.Config)
 	held, err := findDatabase(ctx, open, id, name)
 	if err != nil {
 		return err

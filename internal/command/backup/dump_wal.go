@@ -29,13 +29,6 @@ func (s *Commands) withWALUpToNamedTime(
 	}
 	target = target.Truncate(time.Second)
 	base, _ := walchain.BaseIn(h.backupID, h.source, h.db.Name) // Without a base there is no route.
-	if base.EndedAt.After(target) {
-		beforeThatBackup := words.Second(state.Backup{ID: h.backupID}.Taken().UTC())
-		if earlier, err := findDatabase(ctx, open, beforeThatBackup, h.fullName()); err == nil {
-			h = earlier
-			base, _ = walchain.BaseIn(h.backupID, h.source, h.db.Name)
-		}
-	}
 	var err error
 	repositories := withOtherPlaces(h.repo, open, block)
 	if h.replay, err = wal.FindReplay(ctx, h.db.Name, base, target, repositories...); errors.Is(err, wal.ErrNoRoute) {

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -146,7 +147,7 @@ func (c *Checker) dataOnlyRequest(r cmdline.Restore) (data cmdline.Restore, hasD
 		Exclude: append(lists.Filter(r.Exclude, isNeitherSwarmNorObject), plan.PartSwarm),
 		Only:    lists.Filter(r.Only, isNeitherSwarmNorObject),
 	}
-	for _, held := range c.namedBackup(r.Backup).Data {
+	for _, held := range c.namedBackup(r.Backup, r.Only...).Data {
 		isNamed := state.AnyPatternMatchesID(r.Only, "application."+held.Application)
 		isMissing := slices.Contains(r.Only, plan.PartMissing) && !c.mayBeDeployed(held.Application)
 		if isApplicationData(held) && !held.Missing && (isNamed || isMissing) {
@@ -158,19 +159,25 @@ func (c *Checker) dataOnlyRequest(r cmdline.Restore) (data cmdline.Restore, hasD
 
 func isNeitherSwarmNorObject(part string) bool { return part != plan.PartSwarm && !plan.IsObject(part) }
 
-// namedBackup returns the readable backup that a value of -restore names by its ID, or the newest one for latest or
-// before a time. It returns the zero Backup if no repository lists one.
-func (c *Checker) namedBackup(argument string) (named state.Backup) {
+// namedBackup returns the readable backup that a value of -restore names by its ID, or that latest or a time means for
+// some parts. It returns the zero Backup if there is none.
+func (c *Checker) namedBackup(argument string, parts ...string) state.Backup {
 	before, isTime := state.ParseBackupCutoffTime(argument, c.in.Now)
-	for _, r := range c.in.State.Repositories {
-		for _, b := range r.Backups {
-			isNamed := b.ID == argument || argument == cmdline.Latest || isTime && b.TakenAt.Before(before)
-			if isNamed && b.Problem == nil && b.ID > named.ID {
-				named = b
+	if !isTime && argument != cmdline.Latest {
+		for _, r := range c.in.State.Repositories {
+			if b := lists.Find(r.Backups, func(b state.Backup) bool { return b.ID == argument && b.Problem == nil }); b.ID != "" {
+				return b
 			}
 		}
+		return state.Backup{}
 	}
-	return named
+	chooser := c.cluster().History.ChooserAt(c.in.Now)
+	chooser.Backups.TakenBefore = before
+	q := restorepoint.Query{}.In(func(b *state.Backup) bool { return len(parts) == 0 || !b.IsPartial() || b.HoldsParts(parts) })
+	if b := chooser.Choose(q).Backup; b != nil {
+		return *b
+	}
+	return state.Backup{}
 }
 
 // mayBeDeployed reports whether an application may be deployed. The result is false only if the swarm was observed and

@@ -13,7 +13,7 @@ import (
 // unreadSourceRefusal returns the refusal to roll an application back to a backup that could not read its data, or nil.
 // A restore of only that data would take it from an earlier backup, but a rollback does not.
 func (c *Checker) unreadSourceRefusal(r cmdline.Restore) *cluster.Unmet {
-	b := c.namedBackup(r.Backup)
+	b := c.namedBackup(r.Backup, r.Only...)
 	if b.ID != r.Backup { // For latest or a time, the planner may choose another backup.
 		return nil
 	}
@@ -40,7 +40,7 @@ func (c *Checker) inactiveNodeRefusal(r, data cmdline.Restore) *cluster.Unmet {
 	if !slices.ContainsFunc(r.Only, plan.IsObject) {
 		return nil
 	}
-	b := c.namedBackup(r.Backup)
+	b := c.namedBackup(r.Backup, r.Only...)
 	for _, held := range b.Data {
 		isRestored := slices.Contains(data.Only, held.ID()) && !state.AnyPatternMatchesID(r.Exclude, held.ID())
 		isLocalVolume := held.Kind == state.DataVolume && !held.Shared

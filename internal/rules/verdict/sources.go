@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -42,7 +42,7 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 	}
 	if n.Newest != nil && !j.Cluster.Quorum.IsSwarmUsable() {
 		for _, d := range lists.Filter(n.Newest.Data, func(d state.BackupData) bool { return d.Found }) {
-			newest := j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool { return b.Holds(d.ID()) })
+			newest := j.backupWithCopy(n, restorepoint.ByID(d.ID()), restorepoint.Newest)
 			list = append(list, sourceWithBackups{
 				id: d.ID(), node: d.Node, applications: applicationsOf(&d), newestBackup: newest,
 			})
@@ -63,9 +63,8 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 		if len(s.applications) == 0 {
 			s.applications = []string{s.id}
 		}
-		isGood := func(b *state.Backup) bool { return b.Grade(s.id).IsGood() }
-		if s.newestGoodBackup = s.newestBackup; s.newestBackup != nil && !isGood(s.newestBackup) {
-			s.newestGoodBackup = j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, isGood)
+		if s.newestGoodBackup = s.newestBackup; s.newestBackup != nil && !s.newestBackup.Grade(s.id).IsGood() {
+			s.newestGoodBackup = j.backupWithCopy(n, restorepoint.ByID(s.id), restorepoint.Protection)
 		}
 		if s.observedSource != nil && s.newestGoodBackup != n.Newest {
 			if last := j.lastGoodBackupOf(n, s.observedSource); last != nil && !last.Holds(s.id) {
@@ -76,13 +75,16 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 	return list
 }
 
+// backupWithCopy returns the sound backup of a block that has the best copy of a source, or nil if no copy is fit for the
+// purpose.
+func (j *judge) backupWithCopy(n *cluster.Need, source restorepoint.Source, purpose restorepoint.Purpose) *state.Backup {
+	return j.Cluster.DueBackups.ChooseSoundCopy(n, j.Now, restorepoint.Of(source, purpose).OnlyFit()).Backup
+}
+
 // lastGoodBackupOf returns the newest backup that has a good copy of a source, under its current or a former name, or
 // nil.
 func (j *judge) lastGoodBackupOf(n *cluster.Need, s *cluster.Source) *state.Backup {
-	return j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool {
-		held := s.CopyInBackup(b)
-		return held != nil && b.Grade(held.ID()).IsGood()
-	})
+	return j.backupWithCopy(n, restorepoint.Source{CopyIn: s.CopyInBackup}, restorepoint.Protection)
 }
 
 func applicationsOf(d *state.BackupData) []string {
@@ -341,11 +343,11 @@ func (j *judge) applicationsAffectedBy(db state.Database, s sourceWithBackups) [
 // its copy counts only for a database that can't start.
 func (j *judge) lastGoodBackupID(s sourceWithBackups) string {
 	cannotStart := len(s.newestBackup.Source(s.id).Crashing) > 0
-	found := j.Cluster.History.NewestUsableBackupSince(time.Time{}, j.Now, func(b *state.Backup) bool {
+	q := restorepoint.Of(restorepoint.ByID(s.id), restorepoint.Protection).OnlyFit().In(func(b *state.Backup) bool {
 		isComparable := b.Backup == s.newestBackup.Backup || cannotStart
-		return isComparable && b.TakenAt.Before(s.newestBackup.TakenAt) && b.Grade(s.id).IsGood()
+		return isComparable && b.TakenAt.Before(s.newestBackup.TakenAt)
 	})
-	return backupIDOrLatest(cmp.Or(found, s.newestGoodBackup))
+	return backupIDOrLatest(cmp.Or(j.Cluster.History.ChooserAt(j.Now).Choose(q).Backup, s.newestGoodBackup))
 }
 
 // backupIDOrLatest returns the value of -restore that selects b, or "latest" if b is nil.
@@ -386,7 +388,8 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 		restore = "The log of " + d.Crashing[0] + " says why. " + restore
 	}
 	if d.Replaces != "" && d.Replaces != d.ID() {
-		good := j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool { return b.HoldsWhole(d.Replaces) })
+		q := restorepoint.Of(restorepoint.ByID(d.Replaces), restorepoint.UndoLoss).WithFiles().OnlyFit()
+		good := j.Cluster.DueBackups.ChooseSoundCopy(n, j.Now, q).Backup
 		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: " +
 			j.Cluster.Advisor.Offer(j.Cluster.History.WithStoredCommits(j.restoreOf(backupIDOrLatest(good), d.Replaces)))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/internal/selection"
 )
@@ -128,20 +129,16 @@ func (p *DestinationResolver) WarnOfDataNotInBackup(c *lineage.Candidate, target
 	}
 }
 
-// NewestOtherBackupWithSource returns the newest usable backup of the given block, other than current, that holds the source id,
-// or nil. If current is a safety copy, which belongs to no block, backups of any block qualify.
+// NewestOtherBackupWithSource returns the backup of the given block, other than current, with the best copy of the source
+// id, or nil. If current is a safety copy, which belongs to no block, backups of any block qualify.
 func (p *DestinationResolver) NewestOtherBackupWithSource(id string, current *state.Backup, block string) *state.Backup {
-	c := p.finder.NewestUsable(func(b *state.Backup) bool {
-		id := id
-		if listed := current.Source(id); listed != nil && b.CopyOf(*listed) != nil {
-			id = b.CopyOf(*listed).ID()
-		}
-		return b.HoldsAny(id) && b.ID != current.ID && (b.Backup == block || current.Kind == state.KindSafety)
-	})
-	if c == nil {
-		return nil
+	source := restorepoint.ByID(id)
+	if listed := current.Source(id); listed != nil {
+		source = restorepoint.Like(*listed)
 	}
-	return c.Backup
+	return p.finder.Choose(restorepoint.Of(source, restorepoint.Recovery).WithFiles().In(func(b *state.Backup) bool {
+		return b.ID != current.ID && (b.Backup == block || current.Kind == state.KindSafety)
+	})).Backup
 }
 
 // remedyForSourceNotInBackup returns the remedy for a source that is missing from the backup current. It names another backup

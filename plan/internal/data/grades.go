@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -187,17 +188,7 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 	if grade == state.GradeGood && !isDamaged {
 		return
 	}
-	better := p.finder.NewestUsable(func(b *state.Backup) bool {
-		isBeforeLoss := held.LostSince == "" || b.ID <= held.LostSince
-		hasOnlyEarlierLoss := b.ID == held.LostSince && b.Grade(id) == state.GradeSuspect
-		if hasOnlyEarlierLoss {
-			return true
-		}
-		if !b.HoldsAny(id) || !b.Grade(id).IsGood() {
-			return false
-		}
-		return (isDamaged || b.Grade(id) > grade) && isBeforeLoss
-	})
+	better := p.betterCopy(holder.Backup, held)
 	if better != nil && held.LostSince != "" {
 		better = cmp.Or(p.repairedCopy(holder.Backup, better.Backup, id), better)
 	}
@@ -250,6 +241,19 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 		h = h.AsTask(kind)
 	}
 	p.Plan.Hazards = append(p.Plan.Hazards, h)
+}
+
+// betterCopy returns the backup with a better copy of a source than the flawed one in b, from before any loss that the
+// flawed one shows. It returns nil if there is none.
+func (p *Planner) betterCopy(b *state.Backup, held state.BackupData) *lineage.Candidate {
+	id := manifestSourceID(held)
+	source := restorepoint.ByID(id)
+	// The last backup before this loss may show an earlier one.
+	source.HasFitPart = func(o *state.Backup) bool { return o.ID == held.LostSince && o.Grade(id) == state.GradeSuspect }
+	return p.finder.Choose(restorepoint.Of(source, restorepoint.Protection).WithFiles().OnlyFit().In(func(o *state.Backup) bool {
+		isBeforeLoss := held.LostSince == "" || o.ID <= held.LostSince
+		return isBeforeLoss && (b.IsDamaged(id) || o.Grade(id) > held.Grade() || source.HasFitPart(o))
+	})).Candidate()
 }
 
 // manifestSourceID returns the ID under which manifests list held. It differs from held.ID() if only a folder of the

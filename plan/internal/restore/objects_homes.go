@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/rules/specdiff"
 	"github.com/requeen/requeen/internal/state"
@@ -267,7 +268,7 @@ func (b objectData) warnOfWritesLeftBehind(restored []data.RestoredSource) {
 func (b objectData) warnOfConflictingDataCopies(h cluster.Home) {
 	for _, host := range h.ConflictingHosts() {
 		n, id := b.Cluster.Membership.NodeOfHost(host), h.ID+"@"+host.Name
-		holder := b.Cluster.History.NewestUsableBackup(func(backup *state.Backup) bool { return backup.Holds(id) })
+		holder := b.Cluster.History.Choose(restorepoint.Of(restorepoint.ByID(id), restorepoint.Recovery)).Backup
 		if n != nil && !n.IsSeenWithoutFiles(h.ID) {
 			b.warnOfWritesLeftOnHost(h, host, "That copy is not deleted. apply starts the service, and then exits 1 ("+
 				diag.DataLeftBehind+") until you choose a copy.")

@@ -45,7 +45,7 @@ func (b *objectsBack) knownNodeLocalVolumesOf(s state.Spec) (list []*cluster.Sou
 // in another backup. The service would start with an empty volume, and nothing would restore the data afterwards.
 func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 	for _, d := range b.knownNodeLocalVolumesOf(s) {
-		other := b.finder.NewestUsable(func(o *state.Backup) bool { return o.HoldsAny(d.ID()) })
+		other := b.finder.CopyOfLostData(d.ID())
 		n := b.Cluster.Membership.Node(d.Node)
 		staysInPlace := state.AnyPatternMatchesID(b.In.Exclude, d.ID()) && n != nil && n.ContentAt(d) == cluster.ContentData
 		if other == nil || staysInPlace || b.AcceptsLossOf(d.ID()) {
@@ -58,7 +58,7 @@ func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 		} else if n != nil && n.PresenceOf(d, state.BackupData{}) == state.Absent && !b.from.Backup.HoldsAny(d.ID()) {
 			b.refuse(s, fmt.Sprintf("To start it with an empty volume, apply with %s. Or restore its data first: %s",
 				selection.ApproveLossFlag([]string{d.ID()}),
-				b.OfferLostData(cmdline.PlanRestore(other.Backup.ID, d.ID()))),
+				b.OfferLostData(cmdline.PlanRestore(other.ID, d.ID()))),
 				"Service %s would start with an empty volume: "+
 					"%s no longer exists on %s, and backup %s does not have its data",
 				s.Name, d.Volume, d.Node, b.parts.Backup)

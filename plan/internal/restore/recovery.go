@@ -36,7 +36,7 @@ func (p *Planner) PlanAfterSwarmRestore(c *lineage.Candidate, target *cluster.No
 func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *cluster.Node, to *data.TargetSwarm) {
 	// The survivor has the current specs.
 	p.chooseNewerPartialBackups(c, to.Services, func(newerPartialBackup) string { return "" })
-	c = p.finder.WithCopiesOnNewestTimeline(p.mergeNewerBackups(c, p.newerBackups, to.Services))
+	c = p.withChosenNewerBackups(c, to.Services)
 	var lost []string
 	var lacks []state.Fault
 	for _, held := range c.Backup.Data {

@@ -164,24 +164,6 @@ func (p *ReplacementHostRestorer) JoinRefusal(n *cluster.Node) *cluster.Unmet {
 	return &u
 }
 
-// backupWithBestCopy returns the newest backup with a copy of a source that its application can start on, or else the
-// newest backup with any copy, or else nil. If a trusted copy exists, an empty or suspect copy from another machine is
-// skipped, because the service has run there without its data. Corrupt pages are no sign of that.
-func (p *ReplacementHostRestorer) backupWithBestCopy(listed state.BackupData) *lineage.Candidate {
-	trusted := p.finder.NewestUsableForSources(func(b *state.Backup) bool {
-		return b.CopyOf(listed) != nil && b.HoldsAllWrites(b.CopyOf(listed).ID())
-	})
-	canStart := func(b *state.Backup) bool {
-		d := b.CopyOf(listed)
-		return d != nil && p.finder.IsCopyAcceptable(b, *d) &&
-			(trusted == nil || d.SamePlace(trusted.Backup.CopyOf(listed)))
-	}
-	if c := p.finder.NewestUsableForSources(canStart); c != nil {
-		return c
-	}
-	return p.finder.NewestUsableForSources(func(b *state.Backup) bool { return b.CopyOf(listed) != nil })
-}
-
 // targetAfterJoin returns the running swarm as a restore target, as it will be after the hosts have joined.
 func (p *ReplacementHostRestorer) targetAfterJoin(b *state.Backup, hosts []*cluster.Node) *data.TargetSwarm {
 	d := p.places.RunningSwarmAsTarget(b)
@@ -221,7 +203,7 @@ func (p *ReplacementHostRestorer) withBestCopies(newest *lineage.Candidate) *lin
 	b := *p.finder.FillGapsFromOtherBackups(newest, false).Backup
 	b.Data = nil
 	for _, listed := range p.finder.WithNewerSources(newest.Backup).Data {
-		c := p.backupWithBestCopy(listed)
+		c := p.finder.CopyForReplacementHost(listed).Candidate()
 		if isSuperseded(c) && recovered.Backup.CopyOf(listed) != nil {
 			c = p.places.LendingBackupByID(recovered, recovered.Backup.CopyOf(listed).Earlier)
 		}
