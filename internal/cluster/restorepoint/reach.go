@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
 	"github.com/requeen/requeen/schema"
@@ -21,7 +20,6 @@ type Reach struct {
 
 	route    walchain.Route
 	copiedAt time.Time
-	isBase   bool   // the copy is an online one, whose copiedAt is by the same clock as the WAL
 	machine  string // where the copy was read, or ""
 }
 
@@ -69,9 +67,12 @@ func (s *search) reachesOf(b *state.Backup, d *state.BackupData) []Reach {
 		r := Reach{Database: database, copiedAt: b.TakenAt, machine: d.Machine}
 		base, isBase := walchain.BaseIn(b.ID, *d, database)
 		if !isBase {
+			if len(d.Databases) == 0 { // The server was stopped, and may have started again before the backup ended.
+				r.copiedAt = cmp.Or(d.TakenAt, b.TakenAt)
+			}
 			return r
 		}
-		r.copiedAt, r.isBase = base.EndedAt, true
+		r.copiedAt = base.EndedAt
 		archive := s.archiveOf(database)
 		route, hasRoute := archive.RouteTo(base, s.At)
 		if hasRoute {
@@ -88,9 +89,6 @@ func (s *search) reachesOf(b *state.Backup, d *state.BackupData) []Reach {
 func (r Reach) covers(newer Reach) bool {
 	if r.Until.IsZero() || newer.machine != "" && !slices.Contains(r.route.Stream().Machines, newer.machine) {
 		return false
-	}
-	if !newer.isBase && !r.route.IsRestoredAfter(newer.copiedAt) {
-		return r.Until.After(newer.copiedAt.Add(lineage.MaxClockSkew))
 	}
 	return !r.Until.Before(newer.end())
 }
