@@ -26,7 +26,7 @@ const (
 	LeaderMoved    ChangeKind = "leader-moved"    // to a manager that a step stops as a follower
 	HostChanged    ChangeKind = "host-changed"    // a node is another machine, or its state another's
 	HostGone       ChangeKind = "host-gone"       // a step's host can't be looked at
-	RunGone        ChangeKind = "run-gone"        // a cut run that a step finishes or removes is not there
+	RunGone        ChangeKind = "run-gone"        // a cut run whose copy a step stores is not there
 	RunBegun       ChangeKind = "run-begun"       // a run is in progress on another host
 	RepositoryGone ChangeKind = "repository-gone" // a step's repository can't be looked at
 	SwarmAnswers   ChangeKind = "swarm-answers"   // a leader is there, where there was none to recover from
@@ -251,17 +251,14 @@ func (c *comparison) willTouch(name string) bool {
 	return slices.ContainsFunc(c.steps[name], func(s document.Step) bool { return s.ID > c.done.Steps })
 }
 
-// runs compares the cut runs that steps finish, and looks for one that began.
+// runs looks for the interrupted runs whose copies the plan stores, and for a run that has begun. The other steps for an
+// interrupted run have nothing left to do once it is gone, as after the backup that precedes a rollback.
 func (c *comparison) runs() {
-	mine := map[string]bool{}
 	for _, s := range c.plan.Steps {
-		if s.Run == "" {
-			continue
-		}
-		if !mine[s.Run] && s.ID > c.done.Steps && s.Node != c.done.Node && !c.hasRun(s.Node, s.Run) {
+		needsCopy := s.Run != "" && s.Kind == document.Verify && s.ID > c.done.Steps
+		if needsCopy && s.Node != c.done.Node && !c.hasRun(s.Node, s.Run) {
 			c.add(RunGone, s.Node, "The interrupted run %s is no longer on %s", s.Run, s.Node)
 		}
-		mine[s.Run] = true
 	}
 	if len(c.plan.Steps) == 0 {
 		return
