@@ -47,6 +47,8 @@ type LocalVolume struct {
 	Excluded  bool   `json:"excluded,omitempty"`   // whether the volume has the label io.requeen.backup=false
 	Bytes     int64  `json:"bytes,omitempty"`      // the volume's size; 0 if it was not measured
 	MayShrink string `json:"may_shrink,omitempty"` // the value of the volume's label io.requeen.may_shrink
+	// CreatedAt is when the volume was created. Engines before Docker 24 report its last change instead.
+	CreatedAt time.Time `json:"created_at,omitzero"`
 }
 
 // LocalContainer is a container on one host, either of a Swarm task or standalone.

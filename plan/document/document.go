@@ -41,6 +41,8 @@ type Plan struct {
 	Applications []Forecast `json:"applications,omitempty"`
 	// Troubles are the services and containers that are not as they should be when the plan is made, the gravest first.
 	Troubles []Trouble `json:"troubles,omitempty"`
+	// UncertainWorkloads are the services and containers that may or may not pass the check after the steps, sorted.
+	UncertainWorkloads []string `json:"uncertain_workloads,omitempty"`
 	// GivenUp names the data, such as volume.NAME, without which the plan lets services run on purpose.
 	GivenUp []string `json:"given_up,omitempty"`
 	// Untouched counts the other services, in a plan that changes nodes.

@@ -6,20 +6,20 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/rules/outcome"
-	"github.com/requeen/requeen/internal/state"
 )
 
-// ExpectedResultIfStepsSucceed returns the result that applying the plan has if all its steps succeed.
+// ExpectedResultIfStepsSucceed returns what the plan knows about the result of applying it, if all its steps succeed.
 func (p *Plan) ExpectedResultIfStepsSucceed() outcome.Result {
 	lacksRecord := func(u cluster.Unmet) bool { return u.Code == diag.RecordUnusable && !u.IsFollowUp }
+	isSureToFail := func(t Trouble) bool { return t.Fails && !slices.Contains(p.UncertainWorkloads, t.Name) }
 	return outcome.Decide(outcome.Facts{
-		UnmetGoals:            slices.Concat(p.Unmet, p.schedulesOnUnreachableManagers()),
-		IsSwarmUnverifiable:   slices.ContainsFunc(p.Unmet, lacksRecord),
-		OmittedSources:        p.sourcesOmittedFromBackups(),
-		UnrestoredPartTexts:   p.unrestoredParts(),
-		WorkloadsWithProblems: p.expectedWorkloads(),
+		UnmetGoals:             slices.Concat(p.Unmet, p.schedulesOnUnreachableManagers()),
+		IsSwarmUnverifiable:    slices.ContainsFunc(p.Unmet, lacksRecord),
+		OmittedSources:         p.sourcesOmittedFromBackups(),
+		UnrestoredPartTexts:    p.unrestoredParts(),
+		FailingWorkloadNames:   lists.Map(lists.Filter(p.Troubles, isSureToFail), func(t Trouble) string { return t.Name }),
+		UncertainWorkloadNames: p.UncertainWorkloads,
 	})
 }
 
@@ -63,87 +63,4 @@ func (p *Plan) unrestoredParts() []string {
 		}
 	}
 	return parts
-}
-
-// expectedWorkloads returns the expected state after the plan of each service and container that has a problem now, is
-// affected by the steps, or restarts slowly.
-func (p *Plan) expectedWorkloads() (workloads []outcome.ProblemWorkload) {
-	for _, t := range p.Troubles {
-		workloads = append(workloads, p.expectedStateOfTroubledWorkload(t))
-	}
-	for _, f := range lists.Filter(p.Applications, func(f Forecast) bool { return !f.Refused }) {
-		workloads = append(workloads, p.expectedStateFromForecast(f))
-	}
-	for _, step := range lists.Filter(p.Steps, func(s Step) bool { return s.Await != nil }) {
-		likelihood := outcome.Possible
-		if step.Await.All { // The restart delay has already begun.
-			likelihood = outcome.Likely
-		}
-		for _, name := range lists.Filter(step.Await.SlowToRestart, func(name string) bool { return !p.MayForce(name) }) {
-			workloads = append(workloads, outcome.ProblemWorkload{Name: name, Blame: health.Requeen, Likelihood: likelihood})
-		}
-	}
-	return workloads
-}
-
-// expectedStateOfTroubledWorkload returns the expected state after the plan of a workload that has the problem t now.
-func (p *Plan) expectedStateOfTroubledWorkload(t Trouble) outcome.ProblemWorkload {
-	w := outcome.ProblemWorkload{Name: t.Name, Blame: health.Itself}
-	mayComeUp := t.State == string(health.Starting) || t.State == string(health.Crashes)
-	switch {
-	case t.Fails && mayComeUp:
-		w.Blame, w.Likelihood = health.Requeen, outcome.Likely
-	case t.Fails:
-		w.Blame = health.Requeen
-	case (mayComeUp || t.HasCrashed) && (t.Code == diag.ServicesDown || p.findServiceWait(t.Name) != nil):
-		// It is unknown whether the steps remove the cause.
-		w.Blame, w.Likelihood = health.Requeen, outcome.Possible
-	}
-	return w
-}
-
-// expectedStateFromForecast returns the expected state after the plan of the workload with the forecast f.
-func (p *Plan) expectedStateFromForecast(f Forecast) outcome.ProblemWorkload {
-	w := outcome.ProblemWorkload{Name: f.Name, Blame: health.Itself}
-	wait := p.findServiceWait(f.Name)
-	isDown := (f.Outcome == Waits || f.Outcome == NoNode) && len(f.After) == 0
-	switch {
-	case f.Outcome == WithoutData && !p.acceptsLossOfAll(f.Data):
-		w.Blame = health.Data
-		if f.MayKeepData {
-			w.Likelihood = outcome.Possible
-		}
-	case isDown && f.Outcome == NoNode && !p.acceptsLossOfAll(f.Data) && p.recoveryRestartsService(f.Name):
-		w.Blame = health.Requeen
-	case wait == nil, wait.All && f.Outcome == Waits:
-	case isDown && !wait.All: // A wait for all services accepts one whose node is declared as drained.
-		w.Blame = health.Requeen
-	case isDown, f.Outcome == MayNotRun:
-		w.Blame, w.Likelihood = health.Requeen, outcome.Possible
-	}
-	return w
-}
-
-// findServiceWait returns the ServiceWait of the first step that waits for the named service or container, or nil if no
-// step does.
-func (p *Plan) findServiceWait(name string) *ServiceWait {
-	isContainer := func(c ContainerAt) bool { return c.Name == name }
-	return lists.Find(p.Steps, func(s Step) bool {
-		if s.Await == nil {
-			return false
-		}
-		return s.Await.All || slices.Contains(s.Await.Services, name) ||
-			slices.ContainsFunc(s.Await.Containers, isContainer)
-	}).Await
-}
-
-// recoveryRestartsService reports whether the plan's recovery is expected to start the service again, because it was
-// running before.
-func (p *Plan) recoveryRestartsService(service string) bool {
-	return slices.ContainsFunc(p.Services, func(s ServiceForecast) bool { return s.Name == service && s.Ran })
-}
-
-// acceptsLossOfAll reports whether the plan accepts the loss of every source in data.
-func (p *Plan) acceptsLossOfAll(data []string) bool {
-	return !slices.ContainsFunc(data, func(id string) bool { return !state.AnyPatternMatchesID(p.GivenUp, id) })
 }

@@ -72,7 +72,7 @@ func TroubleOf(f health.Finding) Trouble {
 // data and about the state record are left out, because they are judged after the steps.
 func (p *Plan) OpenGoals() []cluster.Unmet { return outcome.GoalsThatFailApply(p.Unmet) }
 
-// WillFail reports whether applying the plan exits with status 1 even if all its steps succeed.
+// WillFail reports whether applying the plan is certain to exit with status 1 even if all its steps succeed.
 func (p *Plan) WillFail() bool { return p.ExpectedResultIfStepsSucceed().Fails() }
 
 // AnyFails reports whether any problem in list fails an apply.

@@ -50,7 +50,7 @@ func needsCheck(progress execution.Progress, err error) bool {
 }
 
 // applyError returns the error that an apply ends with, or nil for success. runErr is the error of its last stage, which
-// includes the sources that its backups lack. outcome.Decide ranks the causes, for a plan's forecast as well.
+// includes the sources that its backups lack. outcome.Decide ranks the causes, for a plan's prediction as well.
 func applyError(progress execution.Progress, runErr error, checked healthcheck.Result) error {
 	if runErr == nil && interrupt.IsInterruptError(checked.Err) {
 		return &apply.InterruptedError{Done: "all steps are done, but the applications were not checked",
@@ -63,9 +63,7 @@ func applyError(progress execution.Progress, runErr error, checked healthcheck.R
 		UnrestoredPartTexts: lists.Map(tasksForBackupDifferences(progress.UserTasks), func(h document.Hazard) string {
 			return h.Text
 		}),
-		WorkloadsWithProblems: lists.Map(checked.Findings, func(f health.Finding) outcome.ProblemWorkload {
-			return outcome.ProblemWorkload{Name: f.Subject(), Blame: f.Blame()}
-		}),
+		FailingWorkloadNames: lists.Map(health.FindingsThatFailApply(checked.Findings), health.Finding.Subject),
 	}
 	switch outcome.Decide(facts).PrimaryCauseKind() {
 	case outcome.None:
@@ -145,7 +143,7 @@ func planOnlyExitStatus(p *document.Plan, isDetailed bool) error {
 		return terminal.SilentExitStatus(diag.ExitError)
 	case hasSteps && isDetailed:
 		return terminal.SilentExitStatus(diag.ExitChanges)
-	case !hasSteps && (len(p.Unmet) > 0 || p.WillFail()):
+	case !hasSteps && (len(p.Unmet) > 0 || p.WillFail() || document.AnyFails(p.Troubles)):
 		return terminal.SilentExitStatus(diag.ExitError)
 	}
 	return nil

@@ -154,7 +154,7 @@ func TestRecoveryOfMounts(t *testing.T) {
 	s.on(s.worker, "mkdir -p /mnt/nas/wiki && mount --bind /mnt/nas /mnt/nas")
 	// The recovery fills the local disk of one node, so the global service lacks its data on the other.
 	const lacksWiki = "lacks volume.wiki on w1"
-	s.prints(s.does("plan"), lacksWiki, "apply will fail")
+	s.prints(s.does("plan"), lacksWiki, "apply will succeed only if")
 	s.prints(s.applies(1), lacksWiki)
 	s.sees("new")
 	s.on(s.manager, "docker service update -q --constraint-add node.role==manager wiki")

@@ -114,9 +114,10 @@ type PlanSummaryLine struct {
 	Applications []document.Forecast `json:"applications,omitempty"`
 	// Troubles are the services and containers that are not as they should be now, the gravest first.
 	Troubles []document.Trouble `json:"troubles,omitempty"`
-	// WillFail reports that an apply of the plan ends with status 1, even if all its steps succeed.
+	// WillFail reports that an apply of the plan is certain to end with status 1, even if all its steps succeed.
 	WillFail bool `json:"will_fail,omitempty"`
-	// ResultDependsOn names the services and containers that can still reverse that prediction. It is absent if none can.
+	// ResultDependsOn names the services and containers that decide whether the apply succeeds. It is absent if
+	// the result is certain.
 	ResultDependsOn []string `json:"result_depends_on,omitempty"`
 	// Untouched counts the other services, in a plan that changes nodes.
 	Untouched int `json:"untouched,omitempty"`
@@ -182,7 +183,8 @@ func PlanLines(p *document.Plan, digest string, given ...any) []any {
 	}
 	result := p.ExpectedResultIfStepsSucceed()
 	return append(lines, PlanSummaryLine{of(LinePlanSummary), len(p.Steps), len(p.Unmet), len(p.Hazards), p.Summary, digest, p.PlannedAt.UTC(), p.BegunUntil().UTC(),
-		p.Applications, p.Troubles, result.Fails(), result.UncertainWorkloadNames(), p.Untouched, p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.RestoreBackups, p.BackupStops, p.LaterSchedules, p.Move, p.Protection, p.IfLost})
+		p.Applications, p.Troubles, result.Fails(), result.DependsOn, p.Untouched, p.Unprotected, p.NotChecked,
+		p.Services, p.FirstBackups, p.RestoreBackups, p.BackupStops, p.LaterSchedules, p.Move, p.Protection, p.IfLost})
 }
 
 // DiagnosticLines are what ended a command as lines.

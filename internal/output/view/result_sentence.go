@@ -24,23 +24,19 @@ func (v planView) expectedResultParagraph() layout.Paragraph {
 		line.Tone = layout.Warning
 	case result.Fails():
 		line.Tone = layout.Critical
-	case len(result.Causes) == 0 && !result.LeavesGoalsToNextApply && !showsProblem:
+	case len(result.DependsOn) == 0 && !result.LeavesGoalsToNextApply && !showsProblem:
 		line.Text = ""
 	}
 	return line
 }
 
 func resultSentence(result outcome.Result) string {
-	open := result.UncertainWorkloadNames()
 	switch {
-	case result.Fails() && len(open) > 0:
-		return "apply will fail, unless " + workloadNames(open) +
-			words.Plural(len(open), " comes up by itself.", " come up by themselves.")
 	case result.Fails():
 		return "apply will fail, because " + strings.Join(failureClauses(result), ", and ") + "."
-	case len(open) > 0:
-		return "apply will succeed only if " + workloadNames(open) +
-			words.Plural(len(open), " starts with its data.", " start with their data.")
+	case len(result.DependsOn) > 0:
+		return "apply will succeed only if " + workloadNames(result.DependsOn) +
+			words.Plural(len(result.DependsOn), " runs with all its data", " run with all their data") + " afterwards."
 	case result.LeavesGoalsToNextApply:
 		return "apply will succeed if all goes as planned, and will leave the remaining work for a later run."
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/schema"
 )
 
 // ServiceDefinitionLookup looks up the definition of the named service in a backup. It returns nil if the definition is
@@ -28,9 +27,6 @@ func (w *World) ForecastsAfterHealthCheck(p *document.Plan, definitionIn Service
 		if f.Outcome == document.WithoutData && w.isRecovery() && slices.ContainsFunc(f.After, isHome) {
 			// The forecast of a recovery is based on the backup, but the state record may be newer.
 			list[i].MayKeepData = true
-		}
-		if f.Outcome == document.Waits && w.waitsForNodeDrainedInBackup(f.Name) {
-			list[i].Outcome = document.NoNode
 		}
 	}
 	for _, s := range p.Services { // The forecasts of a recovery omit the services that it leaves untouched.
@@ -167,17 +163,6 @@ func (w *World) dependsOnUnavailableNodes(e *serviceStateAfterPlan) (areUnseen, 
 	return areUnseen, areUnseen && w.cluster.Quorum.IsSwarmUsable()
 }
 
-// waitsForNodeDrainedInBackup reports whether a recovered service waits for a node that is declared as active, and is
-// drained only because it was drained in the backup.
-func (w *World) waitsForNodeDrainedInBackup(name string) bool {
-	s := w.serviceByName(name)
-	if s == nil || !w.isRecovery() {
-		return false
-	}
-	n := s.forecastResult().NodeWithAllData
-	return n != nil && !n.Down() && n.Declared != nil && n.Declared.Declared.Availability == schema.AvailabilityActive
-}
-
 // explainNoNode returns a clause that explains why no node can run the service.
 func (e *serviceStateAfterPlan) explainNoNode() string {
 	if len(e.service.Constraints) == 0 {
@@ -226,7 +211,10 @@ func (w *World) missingDataAfterPlan(
 	for name, e := range ends {
 		// The observation does not include the data that the plan restores.
 		s := &service{Application: &e.service, world: w}
-		if f, isStray := found[name]; isStray && f.DirectoryFault == "" && len(s.ownRestoreSteps()) == 0 {
+		f, isStray := found[name]
+		// A directory is compared with its backup only while a swarm answers.
+		isPossible := f.DirectoryFault == "" || w.isRecovery() && !assumeBestCase
+		if isStray && isPossible && len(s.ownRestoreSteps()) == 0 {
 			strays[name] = missingData{f.Text, f.MissingSourceIDs}
 			continue
 		}
@@ -235,6 +223,10 @@ func (w *World) missingDataAfterPlan(
 		}
 		if ids := w.serviceByName(name).volumesGoneFromHome(p); len(ids) > 0 {
 			strays[name] = missingData{"starts without " + words.Some(ids) + ", which its node no longer has.", ids}
+			continue
+		}
+		if ids := w.serviceByName(name).recreatedVolumes(p); len(ids) > 0 {
+			strays[name] = missingData{"lacks the files of " + words.Some(ids) + ", recreated after the backup.", ids}
 			continue
 		}
 		for _, h := range after.Homes.All().OfService(name) {
@@ -264,6 +256,30 @@ func (s *service) volumesGoneFromHome(p *document.Plan) (ids []string) {
 			if isGone && len(s.restoreStepsFor(id)) == 0 && !state.AnyPatternMatchesID(p.GivenUp, id) {
 				ids = lists.AppendIfAbsent(ids, id)
 			}
+		}
+	}
+	return ids
+}
+
+// recreatedVolumes returns the source IDs of a recovered service's volumes that are newer than their backup, and that the
+// plan neither restores nor gives up. Their files can be compared only once the swarm answers.
+func (s *service) recreatedVolumes(p *document.Plan) (ids []string) {
+	if !s.world.isRecovery() || s.getsDumpLoaded {
+		return nil
+	}
+	for _, m := range lists.Filter(s.Mounts, func(m state.DataMount) bool { return m.Type == state.MountVolume }) {
+		at := dataLocation{kind: state.DataVolume, nameOrPath: m.Source}
+		id, held := at.sourceID(), s.world.newestBackupOf(at, "")
+		isDispensable := held == nil || held.Data.Empty() || s.world.cluster.Durability.IsDisposable(id)
+		if isDispensable || len(s.restoreStepsFor(id)) > 0 || state.AnyPatternMatchesID(p.GivenUp, id) {
+			continue
+		}
+		hasRecreatedIt := func(n *Node) bool {
+			return n.Declared != nil && n.Declared.CanDetectRecreatedVolume(*held.Data) &&
+				n.Declared.HasVolumeCreatedAfter(m.Source, held.Data.TakenAt)
+		}
+		if slices.ContainsFunc(s.possibleCurrentNodes(), hasRecreatedIt) {
+			ids = lists.AppendIfAbsent(ids, id)
 		}
 	}
 	return ids

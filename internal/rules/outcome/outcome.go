@@ -1,5 +1,5 @@
-// Package outcome decides whether an apply succeeds. A plan calls Decide with its forecast, and the apply calls it with
-// what it has observed, so both follow the same rules.
+// Package outcome decides whether an apply succeeds. A plan calls Decide with what it knows for certain, and the apply
+// calls it with what it has observed, so both follow the same rules.
 package outcome
 
 import (
@@ -8,10 +8,9 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/rules/health"
 )
 
-// Facts describes the state at the end of an apply, either as forecast or as observed.
+// Facts describes the state at the end of an apply, either as a plan knows it or as observed.
 type Facts struct {
 	// HasFailedRun is set if running the plan's steps returned an error.
 	HasFailedRun bool
@@ -23,8 +22,10 @@ type Facts struct {
 	OmittedSources []MissingSource
 	// UnrestoredPartTexts holds a sentence for each part that a restore does not bring back.
 	UnrestoredPartTexts []string
-	// WorkloadsWithProblems lists the services and containers that have a problem.
-	WorkloadsWithProblems []ProblemWorkload
+	// FailingWorkloadNames lists the services and containers with a problem that fails an apply.
+	FailingWorkloadNames []string
+	// UncertainWorkloadNames lists the services and containers that a plan can't judge. An apply has none.
+	UncertainWorkloadNames []string
 }
 
 // MissingSource is a volume, directory, image or database that is missing from a backup.
@@ -45,23 +46,6 @@ func (s MissingSource) FailsApply() bool {
 	return isUnpermitted && (!s.IsDisposable || s.IsRepositoryFull)
 }
 
-// ProblemWorkload is a service or a standalone container that has a problem at the end of an apply.
-type ProblemWorkload struct {
-	Name       string
-	Blame      health.Blame
-	Likelihood Likelihood
-}
-
-// Likelihood is the confidence in a forecast problem. An observed problem is always Certain.
-type Likelihood int
-
-// These are the values of Likelihood.
-const (
-	Certain  Likelihood = iota
-	Likely              // The problem occurs unless the workload recovers by itself.
-	Possible            // The problem depends on the scheduler, a registry or the workload's own start.
-)
-
 // FailureKind classifies the reasons why an apply fails.
 type FailureKind int
 
@@ -76,17 +60,18 @@ const (
 	FailingWorkload
 )
 
-// FailureCause is one reason why an apply fails, or may fail.
+// FailureCause is one reason why an apply fails.
 type FailureCause struct {
-	Kind       FailureKind
-	Subject    string // Subject names the goal, source, part or workload that is affected.
-	Likelihood Likelihood
+	Kind    FailureKind
+	Subject string // Subject names the goal, source, part or workload that is affected.
 }
 
 // Result is the outcome of an apply. The zero value is a success.
 type Result struct {
-	// Causes lists the reasons why the apply fails or may fail, ordered by kind.
+	// Causes lists the reasons why the apply fails, ordered by kind.
 	Causes []FailureCause
+	// DependsOn names the workloads that decide whether the apply succeeds. It is empty if the result is certain.
+	DependsOn []string
 	// LeavesGoalsToNextApply is set if a recovery or a restore leaves goals to the next apply.
 	LeavesGoalsToNextApply bool
 }
@@ -96,28 +81,29 @@ func Decide(facts Facts) Result {
 	result := Result{
 		LeavesGoalsToNextApply: slices.ContainsFunc(facts.UnmetGoals, func(u cluster.Unmet) bool { return u.IsFollowUp }),
 	}
-	add := func(kind FailureKind, subject string, likelihood Likelihood) {
-		result.Causes = append(result.Causes, FailureCause{Kind: kind, Subject: subject, Likelihood: likelihood})
+	add := func(kind FailureKind, subject string) {
+		result.Causes = append(result.Causes, FailureCause{Kind: kind, Subject: subject})
 	}
 	if facts.HasFailedRun {
-		add(FailedRun, "", Certain)
+		add(FailedRun, "")
 	}
 	for _, goal := range GoalsThatFailApply(facts.UnmetGoals) {
-		add(OpenGoal, goal.Goal, Certain)
+		add(OpenGoal, goal.Goal)
 	}
 	if facts.IsSwarmUnverifiable {
-		add(Unverified, "", Certain)
+		add(Unverified, "")
 	}
 	for _, source := range lists.Filter(facts.OmittedSources, MissingSource.FailsApply) {
-		add(OmittedSource, source.ID, Certain)
+		add(OmittedSource, source.ID)
 	}
 	for _, part := range facts.UnrestoredPartTexts {
-		add(UnrestoredPart, part, Certain)
+		add(UnrestoredPart, part)
 	}
-	for _, workload := range facts.WorkloadsWithProblems {
-		if workload.Blame.Fails() {
-			add(FailingWorkload, workload.Name, workload.Likelihood)
-		}
+	for _, name := range facts.FailingWorkloadNames {
+		add(FailingWorkload, name)
+	}
+	if !result.Fails() {
+		result.DependsOn = facts.UncertainWorkloadNames
 	}
 	return result
 }
@@ -130,33 +116,24 @@ func GoalsThatFailApply(unmet []cluster.Unmet) []cluster.Unmet {
 	})
 }
 
-// Fails reports whether the apply exits with status 1, or is expected to.
-func (r Result) Fails() bool { return r.PrimaryCauseKind() != None }
+// Fails reports whether the apply exits with status 1.
+func (r Result) Fails() bool { return len(r.Causes) > 0 }
 
 // PrimaryCauseKind returns the kind of the first cause that fails the apply, or None.
 func (r Result) PrimaryCauseKind() FailureKind {
-	return lists.Find(r.Causes, func(c FailureCause) bool { return c.Likelihood != Possible }).Kind
+	if !r.Fails() {
+		return None
+	}
+	return r.Causes[0].Kind
 }
 
 // FailingSubjectNames returns the names of the goals, sources, parts or workloads that make the apply fail for the given kind of
 // cause.
 func (r Result) FailingSubjectNames(kind FailureKind) (subjects []string) {
 	for _, c := range r.Causes {
-		if c.Kind == kind && c.Likelihood != Possible {
+		if c.Kind == kind {
 			subjects = lists.AppendIfAbsent(subjects, c.Subject)
 		}
 	}
 	return subjects
-}
-
-// UncertainWorkloadNames returns the names of the workloads whose behaviour decides whether the apply succeeds. It returns nil if
-// the result is certain.
-func (r Result) UncertainWorkloadNames() (names []string) {
-	if slices.ContainsFunc(r.Causes, func(c FailureCause) bool { return c.Likelihood == Certain }) {
-		return nil
-	}
-	if r.Fails() {
-		return r.FailingSubjectNames(FailingWorkload)
-	}
-	return lists.AppendIfAbsent(nil, lists.Map(r.Causes, func(c FailureCause) string { return c.Subject })...)
 }

@@ -93,6 +93,9 @@ func toLocalVolume(v *volume.Volume) state.LocalVolume {
 		Excluded: state.OptsOutOfBackup(v.Labels), MayShrink: v.Labels[state.MayShrinkLabel],
 	}
 	if v.Driver == "local" {
+		if created, err := time.Parse(time.RFC3339, v.CreatedAt); err == nil {
+			out.CreatedAt = created.UTC()
+		}
 		out.Type = v.Options["type"]
 		out.Device = state.BindDevice(v.Options)
 		out.Shared = swarmobjects.DriverOnServer(v.Driver, v.Options)

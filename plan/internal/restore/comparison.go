@@ -4,6 +4,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
@@ -89,15 +90,23 @@ func (p *comparisonPlanner) planComparisonOfRequested(r data.Restore, objects []
 			place.Node = homes[0].Declared.Name
 		}
 		var mounts []state.DataMount
+		getsNewUser := false
 		for _, a := range lists.Filter(services,
 			func(a *state.Application) bool { return data.ServiceUsedCopyAtBackup(a, place, held) }) {
 			mounts = append(mounts, a.Mounts...)
+			live := p.Cluster.Workloads.ServiceByName(a.Name)
+			getsNewUser = getsNewUser || data.ServiceMountsSource(a, place) && (live == nil || !data.ServiceMountsSource(live, place))
 		}
 		for _, c := range lists.Filter(containers,
 			func(c data.Container) bool { return c.Node.Declared.Name == place.Node }) {
 			mounts = append(mounts, c.BackupRecord.Mounts...)
+			getsNewUser = getsNewUser || data.ServiceMountsSource(&state.Application{Mounts: c.BackupRecord.Mounts}, place)
 		}
 		for _, m := range p.unrestoredMounts(r, held, place, mounts) {
+			// A service that keeps the volume which it uses now loses nothing, however new that volume is.
+			if !m.Optional && !getsNewUser {
+				m.Volume, m.ReadAt = "", time.Time{}
+			}
 			c := p.findOrAddComparison(p.places.LendingBackupByID(r.From, held.Earlier))
 			c.Mounts = lists.AppendIfAbsent(c.Mounts, m)
 		}
@@ -126,13 +135,7 @@ func (p *comparisonPlanner) unrestoredMounts(
 	isWanted := isMounted || slices.Contains(p.In.Only, selection.SelectAllMissingParts)
 	if v := n.Host.Storage.Volume(place.Volume); isWanted && isPlainLocalVolume(v) {
 		m := document.KeptMount{Source: held.ID(), Node: place.Node, Path: v.Mountpoint, Optional: !isMounted}
-		isSameHost := held.Machine == state.MachineMark(n.Host.MachineID)
-		// Older engines report the last change instead.
-		knowsCreation := state.IsNewerEngineMajorMinor(n.Host.Engine.Version, "23.0")
-		wasRestoredSince := slices.ContainsFunc(n.RestoresOf(held.ID()), func(o state.HostRestore) bool {
-			return o.ID >= held.TakenAt.Format(state.IDTime)
-		})
-		if isSameHost && knowsCreation && !held.TakenAt.IsZero() && !wasRestoredSince {
+		if n.CanDetectRecreatedVolume(held) {
 			m.Volume, m.ReadAt = v.Name, held.TakenAt
 		}
 		kept = append(kept, m)
