@@ -172,19 +172,25 @@ func (r *Repository) readBackNodeData(ctx context.Context, node string) error {
 // errDamageNotRecorded reports that damage was found, but could not be recorded in the affected manifests.
 var errDamageNotRecorded = errors.New("the damage could not be recorded in the repository")
 
-// IsOnlyRecordedResticDamage reports whether err consists only of restic damage that is already recorded for the affected
+// IsOnlyRecordedResticDamage reports whether err consists only of damage that is already recorded for the affected
 // sources. The rest of their backups is still usable.
 func IsOnlyRecordedResticDamage(err error) bool {
-	return errors.Is(err, restic.ErrDamaged) && !errors.Is(err, errDamageNotRecorded) && !hasNonResticDamage(err)
+	return hasDamageOfSources(err) && !errors.Is(err, errDamageNotRecorded) && !hasNonResticDamage(err)
+}
+
+func hasDamageOfSources(err error) bool {
+	return errors.Is(err, restic.ErrDamaged) || errors.As(err, new(*recordedArchiveDamage))
 }
 
 // hasNonResticDamage reports whether err, or any error that it wraps, reports a damaged object outside a restic
-// repository.
+// repository whose sources are not marked.
 func hasNonResticDamage(err error) bool {
-	if !errors.Is(err, restic.ErrDamaged) {
+	if !hasDamageOfSources(err) {
 		return errors.Is(err, repoerr.ErrDigest)
 	}
 	switch e := err.(type) {
+	case *recordedArchiveDamage:
+		return false
 	case *repoerr.Error: // its Kind is ErrDigest for restic's damage too, so only the cause counts
 		return hasNonResticDamage(e.Cause)
 	case interface{ Unwrap() []error }:

@@ -105,6 +105,7 @@ func (r *Repository) decodeArchive(ctx context.Context, id string, object state.
 		return nil, err
 	}
 	out := &objectReader{repo: r, id: id, want: object, recipients: recipients, in: in, sum: &summing{w: io.Discard, hash: sha256.New()}}
+	out.recordIfDamage = func(err error) error { return r.recordArchiveDamage(ctx, id, object, err) }
 	out.raw = io.TeeReader(&source{r: &wait.Reader{Ctx: ctx, R: in, Report: r.opts.Reads}}, out.sum)
 	if err := out.open(ids); err != nil {
 		_ = out.Close()
@@ -146,6 +147,8 @@ type objectReader struct {
 	decrypted  io.Reader // nil for an object in clear
 	zstd       io.ReadCloser
 	end        error // what every further Read gives
+	// recordIfDamage returns its argument.
+	recordIfDamage func(error) error
 }
 
 // source remembers why stored bytes could not be read: that is no fault of theirs, whatever
@@ -229,7 +232,7 @@ func (o *objectReader) drain() error {
 	if _, err := io.Copy(io.Discard, o.raw); err != nil {
 		return o.unread(err)
 	}
-	return o.repo.compare(o.id, o.want, o.sum.size, o.sum.hex())
+	return o.recordIfDamage(o.repo.compare(o.id, o.want, o.sum.size, o.sum.hex()))
 }
 
 // damaged explains a stream that does not decode: by its digest where that
@@ -278,7 +281,7 @@ func (r *Repository) VerifyWanted(ctx context.Context, id string, wanted func(ob
 		if !wanted(o.Name) {
 			continue
 		}
-		err := r.checkStored(ctx, id, o)
+		err := r.recordArchiveDamage(ctx, id, o, r.checkStored(ctx, id, o))
 		if errors.Is(err, fs.ErrNotExist) {
 			_, err = r.openStored(ctx, id, o)
 		}

@@ -157,7 +157,7 @@ func (r *Repository) ReuseIntactSharedImage(
 		if !ok || !o.Shared || tried[o] {
 			continue
 		}
-		if b.StoredDamaged() || isUnderRetentionPolicy(b) {
+		if b.StoredDamaged() || b.IsDamaged(d.ID()) || isUnderRetentionPolicy(b) {
 			tried[o] = true
 			continue
 		}
@@ -165,7 +165,8 @@ func (r *Repository) ReuseIntactSharedImage(
 			continue
 		}
 		tried[o] = true
-		if _, err := wait.UnlessHung(ctx, func() (bool, error) { return true, r.checkStored(ctx, b.ID, o) }, nil); err == nil {
+		_, err := wait.UnlessHung(ctx, func() (bool, error) { return true, r.checkStored(ctx, b.ID, o) }, nil)
+		if r.recordArchiveDamage(ctx, b.ID, o, err) == nil {
 			copyImageMetadata(d, *held)
 			d.Object = o.Name
 			return o, true, nil
