@@ -18,6 +18,7 @@ import (
 func (j *judge) checkStoredWAL(n *cluster.Need) {
 	for _, database := range n.Block.WALDatabases() {
 		j.noteDamagedWAL(n, database)
+		j.noteUncopiedWAL(n, database)
 		server := j.Cluster.Observed.WALServer(database)
 		isRefused := server != nil && server.Problem != nil && server.Problem.Code != "" // every plan reports that
 		if server == nil || isRefused || n.Repo == nil {
@@ -55,6 +56,22 @@ func (j *judge) noteDamagedWAL(n *cluster.Need, database string) {
 	}
 }
 
+// noteUncopiedWAL adds a notice for each repository that has none of a database's stored WAL. A repository that was just
+// added gets it with the next run, and a run that can't copy it raises an alarm of its own.
+func (j *judge) noteUncopiedWAL(n *cluster.Need, database string) {
+	isStored := cluster.WALArchive(j.Cluster.Declared, j.Cluster.Observed, database).Newest() != nil
+	for _, r := range n.Places {
+		if own := walchain.Of(database, *r); isStored && own.Newest() == nil && len(own.Unlisted) == 0 {
+			j.flaws = append(j.flaws, Flaw{
+				Kind: WALBehind, BackupBlockName: n.Block.Name, Code: diag.WALNotStored, RaisesNoAlarm: true,
+				Sources:       []string{database},
+				causeTemplate: fmt.Sprintf("repository %q has no WAL of %s yet", r.Name, sourcesPlaceholder),
+				remedy:        "To copy it now: requeen backup wal " + n.Block.Name,
+			})
+		}
+	}
+}
+
 func (j *judge) walFlaw(n *cluster.Need, database string, server *state.WALServer) Flaw {
 	st, maxLag := j.Cluster.Observed, n.Block.PointInTime.MaxLag()
 	archive := cluster.WALArchive(j.Cluster.Declared, st, database)
@@ -82,6 +99,13 @@ func (j *judge) walFlaw(n *cluster.Need, database string, server *state.WALServe
 		}
 		return Flaw{Kind: WALGap, Code: diag.WALGap, remedy: diag.Remedy(diag.WALGap),
 			causeTemplate: "the stored WAL of " + sourcesPlaceholder + " " + fault + ", so its newest commits can't be restored"}
+	}
+	for _, r := range n.Places {
+		own := walchain.Of(database, *r).StoredUntil()
+		if behind := archive.StoredUntil().Sub(own); !own.IsZero() && behind > maxLag {
+			return Flaw{Kind: WALBehind, Code: diag.WALNotStored, remedy: storeNow,
+				causeTemplate: fmt.Sprintf("repository %q lacks the last %s of the WAL of %s", r.Name, words.Span(behind), sourcesPlaceholder)}
+		}
 	}
 	return Flaw{}
 }
