@@ -71,6 +71,7 @@ func build(in Input, restraints shape.NodeChangePrecautions) (*planner, error) {
 	}
 	p.finder.WarnOfChosenCopies()
 	p.shape.AddWorkloadForecast()
+	p.restores.Data.WarnOfEarlierRestores()
 	p.restores.Data.WarnOfSourcesFromDifferentTimes()
 	p.restores.Data.RecordRevertedDatabaseMembers()
 	p.addHazardsAndSummary()

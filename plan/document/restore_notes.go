@@ -17,7 +17,7 @@ func RestoreNotes(p *Plan, seen *state.State, reverted []state.RevertedPart) []s
 	for _, part := range p.replacedParts() {
 		earlier := seen.RestoresOf(part.ID)
 		isListed := slices.ContainsFunc(parts, func(o state.RevertedPart) bool { return o.ID == part.ID })
-		if len(earlier) > 0 && !isListed && p.Recovery == nil {
+		if len(earlier) > 0 && !isListed {
 			part.OutdatedAt = earlier[len(earlier)-1].OutdatedAt
 			parts = append(parts, part)
 		}

@@ -17,6 +17,8 @@ const (
 	NotRequested Cause = iota
 	// Undone means that a restore has discarded the newer copy, and the chosen one leads to the state since then.
 	Undone
+	// Discarded means that a restore has put the chosen copy back in place of the newer one.
+	Discarded
 	// Replayed means that the WAL brings the chosen copy past the newer backup, so nothing is lost.
 	Replayed
 	// Untrusted means that the newer backup has no trusted copy, or none at all.
@@ -40,7 +42,9 @@ type Skip struct {
 }
 
 // LosesNothing reports whether the chosen copy has all that still counts of the newer one.
-func (s Skip) LosesNothing() bool { return s.Cause == Undone || s.Cause == Replayed }
+func (s Skip) LosesNothing() bool {
+	return s.Cause == Undone || s.Cause == Discarded || s.Cause == Replayed
+}
 
 // PointOf returns the point of a copy that has already been chosen, for example by its backup's ID.
 func (c Chooser) PointOf(b *state.Backup, d state.BackupData, replays bool) Point {
@@ -58,6 +62,8 @@ func (p Point) skipOf(newer *state.Backup) Skip {
 	}
 	switch fault := p.search.Backups.ReasonUnusable(newer); {
 	case p.replaysPast(&skip):
+	case p.repeatsRestoreSince(newer):
+		skip.Cause = Discarded
 	case !newer.Grade(id).IsTrusted():
 		skip.Cause, skip.Detail = Untrusted, newer.Doubt(id)
 	case !newer.HoldsAny(id):
@@ -66,6 +72,11 @@ func (p Point) skipOf(newer *state.Backup) Skip {
 		skip.Cause, skip.Detail = Unusable, fault
 	}
 	return skip
+}
+
+func (p Point) repeatsRestoreSince(newer *state.Backup) bool {
+	n := p.search.RestoreSince(p.Backup, p.Copy.ID())
+	return n != nil && n.From == p.Backup.ID && n.Doubt == "" && !newer.TakenAt.After(n.OutdatedAt)
 }
 
 // replaysPast reports whether the point's WAL covers a newer backup. If so, it sets the cause of the skip.

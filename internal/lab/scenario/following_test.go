@@ -65,7 +65,7 @@ func (s *shop) keepsARollbackThroughALoss() {
 	s.prints(s.applies(1, append(undo, "-skip-backup")...), "restored, but not backed up")
 	serves("ruined")
 	must(s.t, os.RemoveAll(s.journal))
-	s.prints(s.exitsWith(2, "status"), "a recovery would undo that restore")
+	s.prints(s.exitsWith(2, "status"), "No backup was made after the restore")
 	s.edit(failing, "applications {}")
 	s.exitsWith(0, "apply", "-auto-approve", "-backup")
 	s.exitsWith(0, "status")

@@ -44,7 +44,7 @@ func (j *judge) reverted() {
 	ids := lists.Map(j.cluster.Sources.RestoredPartsAwaitingBackup(j.in.Now), func(part state.RevertedPart) string { return part.ID })
 	if len(ids) > 0 {
 		f := Finding{Severity: NeedsHand, Remedy: "To make one now: requeen apply -backup",
-			Text: "No backup was made after the restore of " + words.Some(ids) + ", so a recovery would undo that restore."}
+			Text: "No backup was made after the restore of " + words.Some(ids) + ", so a recovery would lose the writes since then."}
 		if blocks := j.in.Config.Backups; len(blocks) == 1 {
 			f.follows.dueBackupBlock = blocks[0].Name
 		}

@@ -22,6 +22,7 @@ import (
 //   - A time in -restore is the target. If the flags name the source, a time that can't be reached has been refused.
 //     Otherwise, as with -only=missing, the replay gets as close as the stored WAL does.
 //   - If requeen chooses the backup in order to bring lost data back or to make a copy, all stored WAL is replayed.
+//     If a restore has discarded that WAL and none has been stored since, the replay repeats that restore.
 //   - A backup that is named by its ID, or that is to undo later writes, gets none.
 func (p *Planner) replaysFor(r Restore, d RestoredSource) (replays []document.Replay) {
 	planner, held := wal.Planner{Draft: p.Draft}, d.BackupRecord
@@ -40,8 +41,13 @@ func (p *Planner) replaysFor(r Restore, d RestoredSource) (replays []document.Re
 		case !target.IsZero():
 			replaysToTarget = planner.Reaches(backup, held, database, target)
 			replaysAll = !all.StoredUntil.IsZero() && all.StoredUntil.Before(target)
-		default:
-			replaysAll = hasWAL && p.finder.ChoosesBackupAutomatically() && p.bringsLostDataBack(r, d)
+		case hasWAL && p.finder.ChoosesBackupAutomatically() && p.bringsLostDataBack(r, d):
+			replaysAll = true
+			if n := p.restoreToRepeat(backup, held); n != nil && !all.StoredUntil.IsZero() {
+				target = n.ReplayTarget
+				replaysToTarget = !target.IsZero() && planner.Reaches(backup, held, database, target)
+				replaysAll = all.StoredUntil.Before(target)
+			}
 		}
 		if replaysToTarget {
 			replays = append(replays, planner.ReplayTo(backup, held, database, target))
@@ -111,6 +117,9 @@ func (p *Planner) describeReplays(b *state.Backup, held state.BackupData, replay
 	return text
 }
 
+// longestRestore is for how long after a restore's plan the replaced server usually stores WAL, which is then discarded.
+const longestRestore = 10 * time.Minute
+
 // warnOfTimesAroundReplays adds hazards for a database that gets neither a requested time nor its newest WAL, and for
 // the other files in its source, which are older than the database.
 func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource, replays []document.Replay) {
@@ -119,7 +128,13 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 	for _, database := range planner.DatabasesIn(b.ID, held) {
 		replay := lists.Find(replays, func(r document.Replay) bool { return r.Database == database })
 		restoredAt, unreachableUntil := cmp.Or(replay.StoredUntil, b.TakenAt), planner.UnreachableUntil(b.ID, held, database)
+		repeated := p.restoreToRepeat(b.ID, held)
+		storedUntil := cluster.WALArchive(p.Cluster.Declared, p.Cluster.Observed, database).StoredUntil()
 		switch {
+		case repeated != nil && p.wantsLaterCommits(r, d, database):
+			if hasLaterCommits := storedUntil.After(repeated.At.Add(longestRestore)); hasLaterCommits {
+				planner.RequireApprovalOfLostCommits(database, b.ID, cmp.Or(replay.Target, restoredAt), storedUntil)
+			}
 		case !replay.Target.IsZero() || p.In.Move.Stage != "" || wal.GoesElsewhere(held):
 		case !unreachableUntil.IsZero() && p.wantsLaterCommits(r, d, database):
 			planner.RequireApprovalOfLostCommits(database, b.ID, restoredAt, unreachableUntil)

@@ -31,22 +31,15 @@ func (p *Planner) WarnOfSourcesFromDifferentTimes() {
 	if p.Plan.Move != nil { // A move reads its last copies while the application is stopped.
 		return
 	}
-	byOwner, backups := map[string][]restoredMoment{}, p.Cluster.History.ReadableManifestsOfSwarm()
+	byOwner := map[string][]restoredMoment{}
 	for _, s := range p.Plan.Steps {
-		if s.Kind != document.RestoreVolume {
+		b, held := p.sourceOfStep(s)
+		if b == nil || p.Cluster.Durability.IsDisposableInBackup(*held) {
 			continue
 		}
-		m := restoredMoment{step: s}
-		id, into := state.SplitSourceAndRestoreTarget(m.part())
-		if inside := s.DataRestore.Inside; inside != nil {
-			id = inside.OuterID()
-		}
-		b := lists.FindPointer(backups, func(b *state.Backup) bool { return b.ID == s.DataRestore.Backup && b.Holds(id) })
-		if b == nil || p.Cluster.Durability.IsDisposableInBackup(*b.Source(id)) {
-			continue
-		}
-		m.at = cmp.Or(replayedUntil(s.Replays()), b.TakenAt)
-		for _, owner := range p.applicationsOfRestoredSource(s, b, *b.Source(id)) {
+		m := restoredMoment{step: s, at: cmp.Or(replayedUntil(s.Replays()), b.TakenAt)}
+		_, into := state.SplitSourceAndRestoreTarget(m.part())
+		for _, owner := range p.applicationsOfRestoredSource(s, b, *held) {
 			if into != "" {
 				owner = "the copy of " + owner
 			}
@@ -56,6 +49,34 @@ func (p *Planner) WarnOfSourcesFromDifferentTimes() {
 	for _, owner := range slices.Sorted(maps.Keys(byOwner)) {
 		p.warnOfOlderSources(owner, byOwner[owner])
 	}
+}
+
+// sourceOfStep returns the backup and the copy in it that a restore-volume step reads, or nil for any other step.
+func (p *Planner) sourceOfStep(s document.Step) (*state.Backup, *state.BackupData) {
+	if s.Kind != document.RestoreVolume {
+		return nil, nil
+	}
+	id, _ := state.SplitSourceAndRestoreTarget(s.DataRestore.Kind + "." + s.DataRestore.Name)
+	if inside := s.DataRestore.Inside; inside != nil {
+		id = inside.OuterID()
+	}
+	if b := p.manifestOf(s.DataRestore.Backup, id); b != nil {
+		return b, b.Source(id)
+	}
+	return nil, nil
+}
+
+// manifestOf returns the first readable manifest of a backup that holds a source, or nil. Any one does for the source "".
+func (p *Planner) manifestOf(backup, source string) *state.Backup {
+	for _, r := range p.Cluster.Observed.Repositories {
+		isWanted := func(b *state.Backup) bool {
+			return b.ID == backup && b.Problem == nil && (source == "" || b.Holds(source))
+		}
+		if b := lists.FindPointer(r.Backups, isWanted); b != nil {
+			return b
+		}
+	}
+	return nil
 }
 
 // applicationsOfRestoredSource returns the applications whose data a step restores from a source of b.

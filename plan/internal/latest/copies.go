@@ -35,7 +35,7 @@ func (p *Finder) chooserAmong(backups lineage.Selector) restorepoint.Chooser {
 
 // Choose returns the best copy among the usable regular and quick backups on the swarm's branch, which may be partial.
 func (p *Finder) Choose(q restorepoint.Query) restorepoint.Point {
-	return p.chooserAmong(p.selector.AcceptingPartialBackups()).Choose(q.In(isRegularOrQuick))
+	return p.Chooser().Choose(q.In(isRegularOrQuick))
 }
 
 // CopyOfLostData returns the backup from which a lost source gets most of its files back, or nil if none has any.
@@ -107,6 +107,9 @@ func (p *Finder) FillGapsFromOtherBackups(c *lineage.Candidate, isAutomatic bool
 		}
 		q := p.queryForListedCopy(c, d, isAutomatic)
 		point := chooser.Choose(q)
+		if isAutomatic && p.KeepsEarlierRestores() && p.isLost(q.Default.Backup, d) {
+			point = point.KeepingLastRestore()
+		}
 		if point.Backup == nil || point.Backup == q.Default.Backup {
 			continue
 		}
@@ -116,10 +119,34 @@ func (p *Finder) FillGapsFromOtherBackups(c *lineage.Candidate, isAutomatic bool
 			isChanged = true
 		}
 	}
+	for _, d := range slices.Clone(b.Data) {
+		if d.Image != nil && p.isDamagedEverywhere(&b, d) {
+			p.replaceDamagedImage(&b, d)
+			isChanged = true
+		}
+	}
 	if !isChanged {
 		return c
 	}
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}
+}
+
+// isDamagedEverywhere reports whether no repository can restore the source d of b.
+func (p *Finder) isDamagedEverywhere(b *state.Backup, d state.BackupData) bool {
+	holder := p.holderOf(b, d)
+	return holder.IsDamaged(d.ID()) && p.chooserAmong(lineage.Selector{}).BestGrade(holder, d.ID()) == state.GradeDamaged
+}
+
+// replaceDamagedImage gives d, an image of b, another backup's copy of the same image. Without one it counts as not stored,
+// so that the hosts ask its registry.
+func (p *Finder) replaceDamagedImage(b *state.Backup, d state.BackupData) {
+	q := restorepoint.Of(restorepoint.ByID(d.ID()), restorepoint.Recovery).OnlyFit()
+	intact := p.Choose(q.In(func(o *state.Backup) bool { return o.Holds(d.ID()) && *o.Source(d.ID()).Image == *d.Image }))
+	b.Data = slices.DeleteFunc(b.Data, func(o state.BackupData) bool { return o.ID() == d.ID() })
+	if intact.Backup != nil {
+		borrowed := BorrowSource(b, intact.Backup, *intact.Copy)
+		b.Data = append(b.Data, borrowed)
+	}
 }
 
 // queryForListedCopy returns the query for a better copy than d, a source of c.
@@ -193,7 +220,8 @@ func replaceCopy(b *state.Backup, d *state.BackupData, other *state.Backup) {
 }
 
 // WithRecordedCopies returns c with the copies from other backups that an interrupted restore has recorded as its
-// choice. If one of those backups is unavailable, it returns nil and the reason.
+// choice. If one of those backups is unavailable, it returns nil and the reason. A recovery passes over a copy that has
+// turned out to be damaged.
 func (p *Finder) WithRecordedCopies(c *lineage.Candidate, r *cluster.PendingRestore) (*lineage.Candidate, string) {
 	b := *c.Backup
 	b.Data = slices.Clone(b.Data)
@@ -212,7 +240,16 @@ func (p *Finder) WithRecordedCopies(c *lineage.Candidate, r *cluster.PendingRest
 		}
 		replaceCopy(&b, d, other.Backup)
 	}
-	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, ""
+	recorded := &lineage.Candidate{Backup: &b, Repository: c.Repository}
+	for i, d := range b.Data {
+		if isRecovery := r.ID == p.Cluster.Observed.Swarm.Epoch; !isRecovery || d.Image != nil || !p.isDamagedEverywhere(&b, d) {
+			continue
+		}
+		if better := p.Chooser().Choose(p.queryForListedCopy(recorded, d, true).OnlyFit()); better.Backup != nil {
+			replaceCopy(&b, &b.Data[i], better.Backup)
+		}
+	}
+	return recorded, ""
 }
 
 // BorrowSource returns d, a source of the backup other, in the form that it needs as a source of b. It adds the source's
@@ -233,9 +270,4 @@ func BorrowSource(b, other *state.Backup, d state.BackupData) state.BackupData {
 // holdsContainer reports whether a backup lists a container and was able to read it.
 func holdsContainer(b *state.Backup, id string) bool {
 	return b.Container(id) != nil && !b.Container(id).Missing
-}
-
-// WithCopiesOnNewestTimeline returns c with the best copy of each source, unless the user has named c by its ID.
-func (p *Finder) WithCopiesOnNewestTimeline(c *lineage.Candidate) *lineage.Candidate {
-	return p.FillGapsFromOtherBackups(c, p.ChoosesBackupAutomatically())
 }

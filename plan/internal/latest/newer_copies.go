@@ -26,6 +26,8 @@ type restoredCopy struct {
 	part   string // part is the source's name in -only.
 	source state.BackupData
 	backup *state.Backup
+	// replacesDamaged is set if an interrupted restore had chosen another copy, which is damaged.
+	replacesDamaged bool
 }
 
 // skippedNewerCopy pairs a restored copy with a backup that has a newer copy of the same source.
@@ -52,7 +54,8 @@ func (p *Finder) WarnOfChosenCopies() {
 		// before that time.
 		for _, isAfterTime := range []bool{false, true} {
 			among := lists.Filter(skips, func(s restorepoint.Skip) bool {
-				return p.isAfterNamedTime(s.Backup) == isAfterTime && !s.LosesNothing() && !p.wasDiscardedByEarlierRestore(c, s.Backup)
+				isDiscarded := !c.replacesDamaged && p.wasDiscardedByRecovery(s.Backup)
+				return p.isAfterNamedTime(s.Backup) == isAfterTime && !s.LosesNothing() && !isDiscarded
 			})
 			for _, skip := range p.skipsToReport(c, among) {
 				passed = append(passed, skippedNewerCopy{c, skip.Backup, p.skippedCopyCode(c, skip.Backup), describeCause(skip)})
@@ -88,7 +91,7 @@ func (p *Finder) restoredCopies() (copies []restoredCopy) {
 			continue // It gets all changes up to the requested time.
 		}
 		part := work.Kind + "." + work.Name
-		isContinued := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
+		continued := lists.Find(cluster.PendingRestores(p.Cluster.Observed),
 			func(r *cluster.PendingRestore) bool {
 				return r.ID == work.ID && slices.Contains(r.Sources, part)
 			})
@@ -96,8 +99,13 @@ func (p *Finder) restoredCopies() (copies []restoredCopy) {
 		if work.Inside != nil {
 			id = work.Inside.OuterID()
 		}
-		if holder := p.manifestWithSource(work.Backup, id); holder != nil && !isContinued {
-			copies = append(copies, restoredCopy{s, part, *holder.Source(id), holder})
+		replacesDamaged := false
+		if continued != nil {
+			recorded := p.manifestWithSource(cmp.Or(continued.Borrowed[part], continued.Backup), id)
+			replacesDamaged = recorded != nil && recorded.ID != work.Backup && recorded.IsDamaged(id)
+		}
+		if holder := p.manifestWithSource(work.Backup, id); holder != nil && (continued == nil || replacesDamaged) {
+			copies = append(copies, restoredCopy{s, part, *holder.Source(id), holder, replacesDamaged})
 		}
 	}
 	return copies
@@ -180,21 +188,14 @@ func (c restoredCopy) failedToReadIn(b *state.Backup) bool {
 	return other != nil && other.Missing && !other.Skipped
 }
 
-// wasDiscardedByEarlierRestore reports whether an earlier restore has deliberately discarded the copy in b, and the
-// step only repeats that restore.
-func (p *Finder) wasDiscardedByEarlierRestore(c restoredCopy, b *state.Backup) bool {
+// wasDiscardedByRecovery reports whether the plan goes on with an unfinished recovery, which has deliberately discarded b.
+func (p *Finder) wasDiscardedByRecovery(b *state.Backup) bool {
 	swarm := p.Cluster.Observed.Swarm
-	if swarm == nil || p.In.Restore != "" {
+	if swarm == nil || p.In.Restore != "" || b.Epoch == swarm.Epoch {
 		return false
 	}
-	isRecovering := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
+	return slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
 		func(r *cluster.PendingRestore) bool { return r.ID == swarm.Epoch })
-	if isRecovering {
-		return b.Epoch != swarm.Epoch
-	}
-	return slices.ContainsFunc(state.PendingWorkInSwarm(swarm).Reverted, func(part state.RevertedPart) bool {
-		return part.ID == c.source.ID() && part.From == c.backup.ID && !b.TakenAt.After(part.OutdatedAt)
-	})
 }
 
 // skippedCopyCode returns the RQ code of the warning about a skipped newer copy. Only OlderCopyUsed requires an

@@ -42,7 +42,7 @@ func (p *Planner) WithNewerPartialBackups(base *lineage.Candidate) *lineage.Cand
 	if store := base.Backup.Opening.Content(); store != nil {
 		services = store.Applications
 	}
-	p.chooseNewerPartialBackups(base, services, func(n newerPartialBackup) string {
+	obstacle := func(n newerPartialBackup) string {
 		c := p.mergeNewerBackups(base, []newerPartialBackup{n}, services)
 		isFromNewer := func(id string) bool {
 			return c.Backup.Source(id).Earlier == n.Backup.ID && p.places.RestoredWithSwarmFilter(c)(id)
@@ -52,7 +52,9 @@ func (p *Planner) WithNewerPartialBackups(base *lineage.Candidate) *lineage.Cand
 		}
 		_, why := p.diffNewerSpecs(n, c)
 		return why
-	})
+	}
+	p.chooseNewerPartialBackups(base, services, obstacle)
+	p.keepEarlierRollbacks(base, services, obstacle)
 	return p.withImagesMatchingDatabaseFiles(p.withChosenNewerBackups(base, services))
 }
 
@@ -198,6 +200,9 @@ func (p *Planner) mergeNewerBackups(
 		}))
 		isTaken := func(name string) bool { return slices.Contains(n.applications, name) }
 		taken := state.Backup{Data: lists.Filter(n.Backup.Data, func(d state.BackupData) bool {
+			if n.isOfRollback(base.Backup) {
+				return n.isImageOfRolledBackApplication(&b, d)
+			}
 			owners := p.applicationsUsingSource(n.Backup, d, services)
 			return !d.Missing &&
 				(len(owners) == 0 && p.finder.IsCopyAcceptable(n.Backup, d) || slices.ContainsFunc(owners, isTaken))
@@ -209,7 +214,7 @@ func (p *Planner) mergeNewerBackups(
 		// A new source that could not be read is added so that it is reported as missing.
 		for _, d := range n.Backup.Data {
 			isUnlisted := b.Source(d.ID()) == nil && b.CopyOf(d) == nil
-			if d.Missing && isUnlisted && isTaken(d.Application) {
+			if d.Missing && isUnlisted && isTaken(d.Application) && !n.isOfRollback(base.Backup) {
 				b.Data = append(b.Data, latest.BorrowSource(&b, n.Backup, d))
 			}
 		}
@@ -267,7 +272,7 @@ func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 	for _, n := range p.newerBackups {
 		for _, name := range n.applications {
 			r.UseNewerBackupFor(name, n.Backup.ID)
-			if p.wasRolledBackSince(name, n.Backup) {
+			if !n.isOfRollback(r.From.Backup) && p.wasRolledBackSince(name, n.Backup) {
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 					Code: diag.OlderHoldsData,
 					Text: fmt.Sprintf("A rollback of %s began after backup %s was made. "+
@@ -276,6 +281,9 @@ func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 						cmdline.ApplyRestore(cmdline.AnyBackup, selection.ApplicationPrefix+name).String(),
 				})
 			}
+		}
+		if n.isOfRollback(r.From.Backup) {
+			continue
 		}
 		if r.Objects != nil ||
 			slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return d.BackupRecord.Earlier == n.Backup.ID }) {
@@ -286,7 +294,7 @@ func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 	}
 	for _, d := range r.Sources {
 		isOfNewer := slices.ContainsFunc(p.applicationsUsingSource(r.From.Backup, d.BackupRecord, r.Target.Services),
-			func(name string) bool { return r.NewerBackupIDByApplication[name] != "" })
+			func(name string) bool { return r.NewerBackupIDByApplication[name] > r.From.Backup.ID })
 		if isOfNewer && (d.BackupRecord.Earlier == "" || r.IsFromOlderBackup(d.BackupRecord)) {
 			older = append(older, d.BackupRecord.ID())
 		}
@@ -305,9 +313,12 @@ func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 	}
 }
 
-// wasRolledBackSince reports whether a rollback of an application began after the backup since was made. No repository
-// records which backup the rollback restored, so it may have been that same backup.
+// wasRolledBackSince reports whether a rollback of an application began after the backup since was made, and has left no
+// note of which backup it has restored. That may have been the same backup.
 func (p *Planner) wasRolledBackSince(name string, since *state.Backup) bool {
+	if p.finder.Chooser().RestoreSince(since, selection.ApplicationPrefix+name) != nil {
+		return false
+	}
 	return slices.ContainsFunc(p.Cluster.History.ReadableManifestsOfSwarm(), func(b state.Backup) bool {
 		return b.IsUndo() && b.TakenAt.After(since.TakenAt) && state.AnyPatternMatchesID(b.Only, selection.ApplicationPrefix+name)
 	})
@@ -387,14 +398,17 @@ func (p *Planner) addNewerSpecSteps(r *data.Restore) string {
 		}
 		b.applyPlannedServicesToTarget(r.Target, removed)
 		b.keepUpdatedServicesStopped(r)
-		if r.Purpose == data.PurposeRecovery {
+		spec := "its newer spec"
+		if n.isOfRollback(r.From.Backup) {
+			spec = "the spec to which it was rolled back"
+		} else if r.Purpose == data.PurposeRecovery {
 			p.restoreNodeLabels(n, b.parts.Held, r.Target)
 		}
 		if len(removed) > 0 {
 			r.Objects.StepsBeforeData.Steps = append(r.Objects.StepsBeforeData.Steps,
 				stopServicesStep(*r, removed, "backup "+n.Backup.ID+" no longer has"))
 		}
-		b.addSpecStepsBeforeData(r, "its newer spec")
+		b.addSpecStepsBeforeData(r, spec)
 		for _, o := range lists.Filter(b.made, isNewService) {
 			list := &r.Objects.RemainingSteps
 			if slices.ContainsFunc(r.Sources,

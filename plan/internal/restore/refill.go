@@ -406,7 +406,6 @@ func (p *ReplacementHostRestorer) AddStepsBeforeJoin() {
 	if f := p.choice; f.restoreBeforeJoin.From != nil && len(f.restoreBeforeJoin.Target.JoiningNodes) > 0 {
 		p.Data.AddImageAndFileSteps(f.restoreBeforeJoin)
 		p.Data.WarnOfContainersNotInBackup(f.restoreBeforeJoin)
-		p.warnOfRepeatedOrUndoneRestores()
 		p.Data.AddRecordAndStopSteps(f.restoreAfterJoin)
 	}
 }

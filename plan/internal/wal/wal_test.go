@@ -360,3 +360,52 @@ func TestCopyGetsItsWALAndAWarningWhateverItsVolumesHold(t *testing.T) {
 		}
 	}
 }
+
+func TestRepositoryWhoseWALIsBehindIsAnAlarm(t *testing.T) {
+	g := running(func(st *state.State, _ *state.LocalDatabase) {
+		second := st.Repositories[0]
+		st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 30*time.Hour, 0)}
+		second.Name = "second"
+		st.Repositories = append(st.Repositories, second)
+	})
+	in := inputWith(t, g, pointInTimeBlock)
+	second := in.Config.Repositories[0]
+	in.Config.Backups[0].Copies, second.Name = []string{second.Name, "second"}, "second"
+	in.Config.Repositories = append(in.Config.Repositories, second)
+	c := cluster.Join(in.Config, in.State)
+	report := verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(in.Now, nil), Now: in.Now})
+	if !slices.ContainsFunc(report.Flaws, func(f verdict.Flaw) bool { return f.Kind == verdict.WALBehind && !f.RaisesNoAlarm }) {
+		t.Errorf("the flaws are %+v", report.Flaws)
+	}
+}
+
+func TestRecoveryRepeatsARestoreAfterWhichNothingWasStored(t *testing.T) {
+	for name, test := range map[string]struct {
+		edit          func(*state.RestoreNote)
+		base          time.Duration
+		target        time.Time
+		needsApproval bool
+	}{
+		"to a time":        {edit: func(*state.RestoreNote) {}, base: 29 * time.Hour, target: ago(20 * time.Hour)},
+		"by ID":            {edit: func(n *state.RestoreNote) { n.ReplayTarget = time.Time{} }},
+		"an unsigned note": {edit: func(n *state.RestoreNote) { n.Doubt = "it is not signed" }, base: 5 * time.Hour, needsApproval: true},
+		"another epoch":    {edit: func(n *state.RestoreNote) { n.Epoch = "trial" }, base: 5 * time.Hour, needsApproval: true},
+		"single files":     {edit: func(n *state.RestoreNote) { n.From, n.IsComplete = "", false }, base: 5 * time.Hour, needsApproval: true},
+		"a later backup":   {edit: func(n *state.RestoreNote) { n.OutdatedAt = ago(6 * time.Hour) }, base: 5 * time.Hour},
+	} {
+		g := plantest.AllWiped("recovery", "")
+		storeHistory(g.State)
+		backups := g.State.Repositories[0].Backups
+		note := state.RestoreNote{At: ago(time.Hour), Epoch: backups[0].Epoch, ReplayTarget: ago(20 * time.Hour),
+			RevertedPart: state.RevertedPart{ID: "volume.pg", From: backups[1].ID, IsComplete: true, OutdatedAt: backups[0].TakenAt}}
+		test.edit(&note)
+		g.State.Repositories[0].Restores = []state.RestoreNote{note}
+		p := planWithBlock(t, g)
+		replay, backup := onlyReplay(p)
+		isOnBase := test.base == 0 && backup == "" && has(p, document.RestoreVolume) || backup == plantest.Aged(test.base).ID
+		needsApproval := slices.Contains(document.CodesNeedingApproval(p), diag.OlderCopyUsed)
+		if !isOnBase || !replay.Target.Equal(test.target) || needsApproval != test.needsApproval {
+			t.Errorf("%s: the replay is %+v on backup %q\n%s\n%s", name, replay, backup, plantest.AllWords(p), plantest.UnmetText(p))
+		}
+	}
+}
