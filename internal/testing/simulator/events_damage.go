@@ -24,6 +24,9 @@ var damageEvents = []event{
 			return !a.service.hasDamagedWAL && r.newestObject(walArchives(a.service)) != ""
 		}},
 	{usage: "damage-backup SERVICE", weight: 1, isHarmful: true, requires: canDamageBackup, run: (*Run).damageBackup},
+	{usage: "damage-object TEXT", isHarmful: true, requires: hasObjectStore, run: func(r *Run, a arguments) {
+		r.damage(strings.Join(a.words, " "))
+	}},
 	{usage: "fail-backup", weight: 1, isInstant: true, requires: hasObjectStore, run: func(r *Run, _ arguments) {
 		r.fault = failedBackup
 	}},
