@@ -82,7 +82,8 @@ func (p *Finder) WarnOfChosenCopies() {
 // keeps the choice that was already approved.
 func (p *Finder) restoredCopies() (copies []restoredCopy) {
 	for _, s := range p.Plan.Steps {
-		isAskedFiles := s.Kind == document.RestoreFiles && len(p.In.Files) > 0
+		// With an ID the user has chosen the version of the files, and a newer backup may not even have them.
+		isAskedFiles := s.Kind == document.RestoreFiles && len(p.In.Files) > 0 && p.ChoosesBackupAutomatically()
 		if s.Kind != document.RestoreVolume && !isAskedFiles {
 			continue
 		}
