@@ -30,6 +30,9 @@ func (r *runner) report(ctx context.Context, err error) Result {
 	r.Result.HasBegunStep = r.Journal.EverActed
 	r.Result.LacksData = r.restores.HasFoundMissingData() || len(r.restores.FailedApplications()) > 0
 	r.Result.IsRolledBack = r.Plan.Rollback != nil && (err == nil || r.restores.IsHalfRolledBack())
+	if r.Result.IsRolledBack || r.hasReplacedAnything() {
+		r.Result.Undo = r.undoCommand()
+	}
 	return r.Result
 }
 

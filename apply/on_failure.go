@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/apply/internal/backup"
 	"github.com/requeen/requeen/apply/internal/progress"
 	"github.com/requeen/requeen/apply/internal/recovery"
 	"github.com/requeen/requeen/apply/internal/restore"
@@ -234,6 +235,9 @@ func (f *failurePolicy) isSkippedAfterFailure(s document.Step) bool {
 // one of them has failed. It first restarts what a failed backup has stopped, and saves the failure as the run's final
 // error. Otherwise it returns the error that ends the run.
 func (f *failurePolicy) continueWithIndependentSteps(ctx context.Context, s document.Step, failure error) error {
+	if s.IsForUndo() {
+		return backup.UndoFailedError(s, failure)
+	}
 	if f.firstDeferredFailure != nil && runerr.IsA[*StaleError](failure) {
 		return f.firstDeferredFailure // the first failure is why the rest of the plan is stale
 	}

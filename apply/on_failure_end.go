@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/apply/internal/backup"
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/ports"
@@ -57,6 +58,9 @@ func (f *failurePolicy) restartStoppedAndDescribe(ctx context.Context, err error
 	mayAct := f.Locks.MayUndo(ctx, err)
 	report = f.backups.RestartStoppedManagers(ctx, err, mayAct)
 	report = strings.TrimSpace(report + " " + f.backups.RestartStoppedServices(ctx, mayAct))
+	if mayAct && !f.hasReplacedAnything() {
+		f.backups.DiscardUndo(ctx)
+	}
 	restoreReport, restoreRemedy := f.restores.RestartUnchangedApplications(ctx, mayAct)
 	report = strings.TrimSpace(report + " " + restoreReport)
 	report = strings.TrimSpace(report + " " + f.maintenance.DescribeNode())
@@ -73,6 +77,9 @@ func (f *failurePolicy) repositoryLockFailureError(ctx context.Context, name str
 	f.services.ResumeServicesAfterLockFailure(ctx)
 	restores := f.restores.RestoresHalf()
 	isUnusable := name != "" && !runerr.IsHeld(err) && !runerr.IsInterrupt(err)
+	if failure, is := errors.AsType[*RunError](err); is && isUnusable && f.Plan.MakesUndo() && !f.hasReplacedAnything() {
+		failure.Diag.Remedy = words.Sentence(failure.Diag.Remedy) + " The plan backs up the current data first. " + backup.SkipUndoRemedy
+	}
 	canPlanAnew := f.Result.Resumed && (f.Progress.OnlyBacksUp() || restores)
 	if !isUnusable || !canPlanAnew {
 		return err

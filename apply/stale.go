@@ -28,7 +28,7 @@ func (r *runner) skipMet() {
 	}
 	if r.IsRerunOfFinishedPlan() && (r.Plan.Recovery == nil || stale.Recovered(r.Plan, r.LatestObservation)) {
 		for _, q := range r.Progress.ByStep { // what was restored has been written to since
-			q.Met = q.Met || q.Purpose == document.ForData
+			q.Met = q.Met || q.Purpose == document.ForData || q.First().IsForUndo()
 		}
 	}
 	for _, q := range r.Progress.Backups {

@@ -11,7 +11,7 @@ import (
 // recordUnreadableSourcesAsGaps sets Plan.BackupGaps to the sources that the plan's backups should hold, but that no
 // step can read.
 func (p *planner) recordUnreadableSourcesAsGaps() {
-	stores := lists.Filter(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Verify })
+	stores := lists.Filter(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Verify && !s.IsForUndo() })
 	if len(stores) == 0 || p.Plan.Recovery != nil || !p.Cluster.Quorum.IsSwarmUsable() {
 		return
 	}

@@ -29,7 +29,7 @@ func fingerprint(c *cluster.Cluster, p *document.Plan, needs []*cluster.Need) do
 		}
 	}
 	for _, n := range needs {
-		if n.Repo == nil {
+		if n.Repo == nil || p.MakesUndo() { // no other backup can stand in for an undo
 			continue
 		}
 		b := document.BackupPrint{Backup: n.Block.Name, Repository: n.Block.Repository, MaxAgeSeconds: int64(n.Block.MaxAge / time.Second), Asked: n.Asked || n.Lacks}

@@ -90,6 +90,9 @@ func (p *planner) hazards() {
 
 // stepHazards tells what a step costs. What a recovery does to nodes and data, its own part tells.
 func (p *planner) stepHazards(s document.Step) {
+	if s.IsForUndo() { // it stops nothing, and reads data that nobody writes to
+		return
+	}
 	switch s.Kind {
 	case document.Stop:
 		p.backups.AddManagerStopHazards(s)

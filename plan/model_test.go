@@ -130,10 +130,12 @@ func (m *model) step(p *document.Plan, s document.Step) {
 		return
 	}
 	run := s.Run
-	if s.Kind == document.Stop {
+	if s.BeginsBackup() {
 		run = fmt.Sprintf("%s-%06x", m.now.Format("20060102T150405Z"), s.ID)
 		h.Runs = append(h.Runs, state.HostRun{ID: run, Cluster: p.Cluster, Backup: s.Backup, Repository: s.Repository, SwarmID: p.SwarmID,
 			NodeID: s.NodeID, Phase: state.PhaseStopped, StoppedAt: m.now})
+	}
+	if s.Kind == document.Stop {
 		h.Service.ActiveState = "inactive"
 		h.Engine = state.Engine{Answered: state.Absent}
 		return
@@ -144,7 +146,7 @@ func (m *model) step(p *document.Plan, s document.Step) {
 	r := &h.Runs[slices.IndexFunc(h.Runs, func(r state.HostRun) bool { return r.ID == run })]
 	switch s.Kind {
 	case document.Archive:
-		r.Phase, r.CopyIntact = state.PhaseCopied, true
+		r.Phase, r.CopyIntact, r.Live = state.PhaseCopied, true, s.Live
 	case document.Start:
 		r.StartedAt = m.now
 		if r.Phase == state.PhaseCopied {
@@ -186,6 +188,9 @@ func (m *model) store(p *document.Plan, s document.Step, r *state.HostRun) {
 	repo := m.st.Repository(s.Repository)
 	repo.Backups = append([]state.Backup{m.holding(state.Backup{ID: r.ID, Kind: state.KindRegular, Cluster: p.Cluster, Backup: s.Backup, SwarmID: p.SwarmID,
 		Epoch: m.swarm.Epoch, TakenAt: r.StoppedAt, UploadedAt: m.now, Verified: "raft", VerifiedAt: m.now, Recipients: []string{"age1"}})}, repo.Backups...)
+	if b := &repo.Backups[0]; s.IsForUndo() {
+		b.Kind, b.Only, b.Undoes = state.KindQuick, s.Only, s.Undoes
+	}
 }
 
 // settled tells what is not as it should be at the end: "" if all is.

@@ -132,7 +132,8 @@ func TestACutRestoreOfDataReachesTheSameEnd(t *testing.T) {
 		partRules(t, plan.Input{Config: m.cfg, State: m.observe(), Now: m.now, Restore: b.ID}, p)
 		cut := rapid.IntRange(0, len(p.Steps)).Draw(t, "cut after")
 		m.run(p, cut)
-		withheld := cut > 0 && p.Steps[0].Kind == document.Quiesce
+		first := plantest.StepsWithoutUndo(p)[0]
+		withheld := cut >= first.ID && first.Kind == document.Quiesce
 		note(withheld && cut < len(p.Steps))
 		for range rapid.IntRange(0, 3).Draw(t, "cuts") {
 			next := m.plan(t, false)
@@ -141,7 +142,7 @@ func TestACutRestoreOfDataReachesTheSameEnd(t *testing.T) {
 		}
 		m.run(m.plan(t, false), -1)
 		finished(t, m)
-		id := p.Steps[0].DataRestore.ID
+		id := first.DataRestore.ID
 		for _, source := range only {
 			if withheld && m.restored[id+" "+source] == 0 {
 				t.Fatalf("%s is not restored: %v", source, m.restored)

@@ -192,6 +192,7 @@ func restoreRules(t *rapid.T, in plan.Input, p *document.Plan) {
 	for _, s := range p.Steps {
 		r := s.DataRestore
 		switch {
+		case s.IsForUndo():
 		case r == nil:
 			if len(open) > 0 {
 				t.Fatalf("step %d (%s) comes while services wait for their data", s.ID, s.Kind)

@@ -58,6 +58,7 @@ func newPlanner(in Input, restraints shape.NodeChangePrecautions) *planner {
 func (p *planner) resetSubplanners() {
 	p.recovery = recovery.NewPlanner(p.Draft, p.finder, p.hosts, p.restores)
 	p.backups = backup.NewPlanner(p.Draft, p.finder, p.hosts, p.recovery)
+	p.restores.Data.AddStopAndUndoSteps = p.backups.AddStopAndUndoSteps
 	p.shape = shape.NewPlanner(p.Draft, p.hosts, p.restores, p.restraints)
 	p.moves = shape.NewMover(p.shape, p.finder, p.recovery, p.backups)
 	p.schedules = schedule.NewPlanner(p.Draft, p.finder, p.hosts, p.restores, p.recovery)

@@ -24,10 +24,10 @@ func TestEachRestoreHasItsOwnName(t *testing.T) {
 	in, former := plantest.CutRestore(t)
 	in.Restore, in.Only = former.Backup, former.Sources
 	p, err := plan.Build(in)
-	if err != nil || plantest.StepsOf(p) != "quiesce m1, restore-volume w1, resume m1, await-services m1" {
+	if err != nil || plantest.StepsOf(p) != plantest.RestoreWithUndo {
 		t.Fatalf("%v: %s %+v", err, plantest.StepsOf(p), p.Unmet)
 	}
-	for _, s := range p.Steps {
+	for _, s := range plantest.StepsWithoutUndo(p) {
 		if s.DataRestore.ID == former.ID {
 			t.Errorf("step %d has the name of the former restore", s.ID)
 		}
@@ -103,11 +103,12 @@ func TestACutRestoreIsNeverForgotten(t *testing.T) {
 			return
 		}
 		p := ask()
-		if p.Steps[0].Kind != document.Quiesce {
+		stop := plantest.StepsWithoutUndo(p)[0]
+		if stop.Kind != document.Quiesce {
 			return
 		}
-		m.run(p, rapid.IntRange(1, len(p.Steps)-2).Draw(t, "cut after")) // before the resume step
-		name := rapid.SampledFrom(p.Steps[0].DataRestore.Services).Draw(t, "deployed")
+		m.run(p, rapid.IntRange(stop.ID, len(p.Steps)-2).Draw(t, "cut after")) // before the resume step
+		name := rapid.SampledFrom(stop.DataRestore.Services).Draw(t, "deployed")
 		v := m.service(name)
 		v.Scale, v.Waits, v.Replicas = "", "", 3
 		gone := rapid.Bool().Draw(t, "nothing was there")

@@ -76,6 +76,8 @@ type StoreRequest struct {
 	// Only are the applications of a partial backup, and Quick reports that it is made out of turn.
 	Only  []string
 	Quick bool
+	// Undoes is the ID of the restore that the backup undoes, or "".
+	Undoes string
 	// AfterRestore is set if the backup is made only because a restore has ended.
 	AfterRestore *state.AfterRestore
 	// Omitted is what applications use and no backup block takes, nil for nothing.

@@ -34,8 +34,8 @@ func addPlanRequestFlags(cmd *cobra.Command, request *planning.Request, helpPref
 			"restore to another location. To restore objects into a running swarm: secret.NAME, "+
 			"config.NAME, network.NAME, service.NAME, stack.NAME or missing. * is a wildcard")
 	cmd.Flags().StringSliceVar(&request.Exclude, "exclude", nil, helpPrefix+"don't restore these `PARTS` (names as in -only)")
-	cmd.Flags().BoolVar(&request.SkipBackupBeforeRollback, "skip-backup", false,
-		"with -only=application.NAME: skip the backup before the rollback, which then can't be undone")
+	cmd.Flags().BoolVar(&request.SkipBackupBeforeRestore, "skip-backup", false,
+		"with -restore: skip the backup of what is replaced, so that the restore can't be undone")
 	cmd.Flags().StringArrayVar(&request.Files, "files", nil,
 		"with -restore and one volume or directory in -only: restore only this file or folder, "+
 			"without stopping anything; `PATH` is relative to that volume or directory; may be repeated")

@@ -182,6 +182,8 @@ type Backup struct {
 	Only []string `json:"only,omitempty"`
 	// AfterRestore is set if the backup is made only because a restore has ended.
 	AfterRestore *AfterRestore `json:"after_restore,omitempty"`
+	// Undoes is the ID of the restore or rollback whose replaced data it holds. Only its own ID selects such a backup.
+	Undoes string `json:"undoes,omitempty"`
 	// Data is what it holds beside the swarm, in the order of the backup block.
 	Data []BackupData `json:"data,omitempty"`
 	// Containers are those outside the swarm.
@@ -297,7 +299,7 @@ type Pin struct {
 	At     time.Time `json:"at"`               // when it was pinned, UTC
 	Reason string    `json:"reason,omitempty"` // why, in a few words
 	Until  time.Time `json:"until,omitzero"`   // when it ends by itself, UTC; absent for never
-	Undoes string    `json:"undoes,omitempty"` // the ID of the rollback that the backup undoes
+	Undoes string    `json:"undoes,omitempty"` // in earlier releases, the ID of the rollback that the backup undoes
 }
 
 // Signature is a manifest's.

@@ -86,6 +86,8 @@ type Plan struct {
 	Stores []StoreReturn `json:"stores,omitempty"`
 	// Rollback is set where the plan takes applications back to a backup.
 	Rollback *Rollback `json:"rollback,omitempty"`
+	// Undo is set if a backup of what the plan replaces can undo its restore or rollback.
+	Undo *Undo `json:"undo,omitempty"`
 	// Dependencies has, for each restored application, the others whose restored data it depends on. They fail together.
 	Dependencies map[string][]string `json:"dependencies,omitempty"`
 	// Move is set where the plan is for a move to other nodes.
@@ -205,6 +207,8 @@ type Step struct {
 	Quick bool `json:"quick,omitempty"`
 	// AfterRestore is set if the backup is made only because a restore has ended.
 	AfterRestore *state.AfterRestore `json:"after_restore,omitempty"`
+	// Undoes is set for the steps of the backup that undoes a restore, to the ID of that restore.
+	Undoes string `json:"undoes,omitempty"`
 	// SharedVolume is the source whose volume a make-mounts step makes, without its data.
 	SharedVolume string `json:"shared_volume,omitempty"`
 	// Adapt says of an adapt step what it changes.

@@ -9,13 +9,11 @@ type Rollback struct {
 	Applications []string `json:"applications"`
 	// Parts are the -only and -exclude flags that request the rollback.
 	Parts []string `json:"parts"`
-	// BackupBlock is the backup block with which the current state is backed up before the first step. It is absent if
-	// no such backup is made.
+	// BackupBlock is the backup block with which the current state is backed up first. It is absent if the plan's
+	// steps make no such backup.
 	BackupBlock string `json:"backup_block,omitempty"`
-	// BackupOnly lists the applications that are backed up before the first step, in the form application.shop. It is
-	// absent if the whole block is backed up.
+	// BackupOnly lists the applications that this backup holds, in the form application.shop.
 	BackupOnly []string `json:"backup_only,omitempty"`
-	// UndoParts are the -only and -exclude flags that undo the rollback, by restoring the backup that was made before
-	// the first step.
+	// UndoParts are the -only and -exclude flags that undo the rollback, by restoring that backup.
 	UndoParts []string `json:"undo_parts,omitempty"`
 }

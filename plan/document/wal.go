@@ -12,7 +12,7 @@ type WALWork struct {
 	Database string `json:"database"` // the name of its service or standalone container
 	// Repositories are those in which the WAL is stored, in the order in which they are tried.
 	Repositories []string `json:"repositories,omitempty"`
-	// PrecedesRestore reports that the WAL is stored so that a restore can be undone. That restore goes on if this fails.
+	// PrecedesRestore reports that the WAL is stored before a restore replaces its database. That restore goes on if this fails.
 	PrecedesRestore bool `json:"precedes_restore,omitempty"`
 	// Expired is the WAL that a prune-wal step deletes.
 	Expired []walchain.Expired `json:"expired,omitempty"`

@@ -106,6 +106,11 @@ func (t *dataTask) leaveOut(s document.DataSource, step int, why string) error {
 // omitSourcesAsPlanned journals that the backup continues without the sources that the plan omits, and reports each
 // reason once.
 func (t *dataTask) omitSourcesAsPlanned() error {
+	for _, s := range lists.Filter(t.toRead(), t.isUndoOfFailedApplication) {
+		if err := t.recordData(t.Step.ID, ports.StoredData{Data: t.missingEntry(s, "it is not restored")}); err != nil {
+			return err
+		}
+	}
 	omitted := lists.Filter(t.Step.Data.Sources, func(s document.DataSource) bool {
 		_, isJournalled := t.Journal.Data[t.Step.ID][s.ID()]
 		return !isJournalled && s.LeftOut != ""

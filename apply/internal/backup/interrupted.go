@@ -92,7 +92,7 @@ func (r *Runner) reconcileBackup(ctx context.Context, q *progress.Sequence) erro
 		return err
 	case stored && (err != nil || !onHost):
 		q.Gone = true // a later plan removes any leftovers from an unreachable host
-		r.Result.Backups = append(r.Result.Backups, backup)
+		r.addToResult(backup)
 	case err != nil:
 		return t.markBackupHostLost(err)
 	case stored:
@@ -117,7 +117,7 @@ func (r *Runner) reconcileBackup(ctx context.Context, q *progress.Sequence) erro
 // that, so a repository's error is ignored.
 func (r *Runner) addFinishedBackupToResult(ctx context.Context, q *progress.Sequence) {
 	if b, found, err := r.Archive.Find(ctx, q.First().Repository, q.ID); err == nil && found {
-		r.Result.Backups = append(r.Result.Backups, b)
+		r.addToResult(b)
 	}
 }
 

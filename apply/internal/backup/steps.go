@@ -24,7 +24,8 @@ type Runner struct {
 	Archive  ports.Archive
 	Data     ports.Data
 
-	meter *meter.Meter // meter sums the bytes read. It is nil until the first transfer.
+	meter *meter.Meter  // meter sums the bytes read. It is nil until the first transfer.
+	undo  *state.Backup // undo is the backup that undoes the restore, once the run has stored it.
 }
 
 // managerBackupTask holds the state of a running step that backs up a manager.

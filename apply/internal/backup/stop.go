@@ -28,6 +28,9 @@ func probeStored(_ context.Context, t *managerBackupTask) (bool, string, error) 
 // guardLaunch is guardStop, which may take long. After an interrupt no backup begins.
 func guardLaunch(ctx context.Context, t *managerBackupTask) error {
 	err := guardStop(ctx, t)
+	if err == nil && t.Step.IsForUndo() {
+		err = t.checkUndoReachesAllWrites(ctx)
+	}
 	if err == nil && t.Step.BeginsBackup() && t.IsStopRequested() {
 		return runerr.ErrInterrupted
 	}

@@ -48,7 +48,18 @@ func storeCopy(ctx context.Context, t *managerBackupTask) error {
 			return err
 		}
 	}
-	t.Result.Backups = append(t.Result.Backups, withCorruptRelationNames(backup, t.Progress.DataOf(t.Sequence)))
+	t.runner.addToResult(withCorruptRelationNames(backup, t.Progress.DataOf(t.Sequence)))
+	if !backup.IsUndo() { // whoever restores data knows that they are damaged
+		t.reportFindings(backup)
+	}
+	if t.Journal.Stored[t.Sequence.ID] {
+		return nil
+	}
+	return t.Record(journal.Record{Type: journal.Stored})
+}
+
+// reportFindings reports what a stored backup lacks, what is suspect in it, and the result of its drill.
+func (t *managerBackupTask) reportFindings(backup state.Backup) {
 	if list := t.leftOut(backup); len(list) > 0 {
 		if t.Result.LeftOut == nil {
 			t.Result.LeftOut = map[string][]ports.LeftOut{}
@@ -70,10 +81,6 @@ func storeCopy(ctx context.Context, t *managerBackupTask) error {
 	if backup.Checked != nil && backup.Checked.Drill != nil {
 		t.noteDrill(backup.ID, *backup.Checked.Drill)
 	}
-	if t.Journal.Stored[t.Sequence.ID] {
-		return nil
-	}
-	return t.Record(journal.Record{Type: journal.Stored})
 }
 
 func (t *managerBackupTask) find(ctx context.Context) (state.Backup, bool, error) {
@@ -164,7 +171,7 @@ func (t *managerBackupTask) storeRequest(st state.HostRun) ports.StoreRequest {
 		DataRoots: dataRoots(t.LatestObservation), Data: t.Progress.DataOf(t.Sequence), Emptied: slices.Contains(t.Request.Approval.Codes, diag.SuspectBackup), Drill: t.Step.Drill,
 		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.LatestObservation), Omitted: omissions(t.Plan), Containers: t.Step.StoredContainers, Excluded: t.Step.Excluded,
 		Homeless: t.Step.Homeless, TaskImages: t.Step.TaskImages, Only: t.Step.Only, Quick: t.Step.Quick,
-		UnstoredImages: t.Step.UnstoredImages, AfterRestore: t.Step.AfterRestore, Managers: t.ManagersToCall()}
+		UnstoredImages: t.Step.UnstoredImages, AfterRestore: t.Step.AfterRestore, Undoes: t.Step.Undoes, Managers: t.ManagersToCall()}
 	if t.LatestObservation.Swarm != nil {
 		req.Services = t.LatestObservation.Swarm.Applications
 	}

@@ -51,6 +51,10 @@ func (f FailedApplications) OmitsStep(p *document.Plan, s document.Step) bool {
 		return false
 	case len(SourceAndWorkloadIDs(s)) > 0:
 		return f.hasAll(SourceAndWorkloadIDs(s))
+	case s.IsForUndo():
+		return !slices.ContainsFunc(p.Steps, func(o document.Step) bool {
+			return (o.RestoresSource() || createsOrUpdatesServices(o)) && !f.OmitsStep(p, o)
+		})
 	case s.RestoresData(): // a restore is not begun if all of its sources have failed
 		sources := BuildUnfinishedRestoreRecord(p, s.DataRestore.ID).Sources
 		return f.LeftUntouchedAndUnstopped().hasAll(sources) && !slices.ContainsFunc(p.Steps, func(o document.Step) bool {

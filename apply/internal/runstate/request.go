@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
@@ -124,6 +125,8 @@ type Result struct {
 	LacksData bool
 	// IsRolledBack is set if a rollback has changed something that can be undone.
 	IsRolledBack bool
+	// Undo is the restore that brings back what the run has replaced, or nil.
+	Undo *cmdline.Restore
 
 	// Awaited lists the IDs of the services and containers that the run has seen stay up.
 	Awaited []string

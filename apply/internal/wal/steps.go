@@ -4,15 +4,12 @@ package wal
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -74,8 +71,8 @@ func storeWAL(ctx context.Context, t *task) error {
 	name := t.Step.WAL.Database
 	stored, err := t.keeper.StoreWAL(call, t.source())
 	if err != nil && t.Step.WAL.PrecedesRestore && ctx.Err() == nil {
-		t.outcome = fmt.Sprintf("The newest WAL of %s was not stored, so its last commits are only in the data that is "+
-			"moved aside: %s", name, words.Clause(runerr.WhatHappened(err)))
+		t.outcome = fmt.Sprintf("The newest WAL of %s was not stored, so no later restore to a time reaches its last commits: %s",
+			name, words.Clause(runerr.WhatHappened(err)))
 		return nil
 	}
 	if err != nil {
@@ -85,22 +82,7 @@ func storeWAL(ctx context.Context, t *task) error {
 		t.Note(t.Step, "not every repository has the WAL of %s yet: %s", name, runerr.WhatHappened(stored.Uncopied))
 	}
 	t.outcome = fmt.Sprintf("Stored the WAL of %s up to %s", name, words.Second(stored.Until.UTC()))
-	if t.Step.WAL.PrecedesRestore {
-		t.outcome += ". To undo the restore of the database later: " +
-			cmdline.ApplyRestore(state.TimeArgument(stored.Until), restoredPart(t.Plan, name)).String()
-	}
 	return nil
-}
-
-// restoredPart returns the value of -only for what a plan restores of a database. The database's own ID would name all of
-// a directory of which the plan may restore only a part.
-func restoredPart(p *document.Plan, database string) string {
-	for _, s := range p.Steps {
-		if slices.ContainsFunc(s.Replays(), func(r document.Replay) bool { return r.Database == database }) {
-			return s.DataRestore.Kind + "." + s.DataRestore.Name
-		}
-	}
-	return state.DatabaseIDPrefix + "." + database
 }
 
 func dropSlot(ctx context.Context, t *task) error {

@@ -286,7 +286,7 @@ func (d *drillRun) restoreIntoSandbox(ctx context.Context) *drillProblem {
 	d.checker = healthcheck.NewChecker(ws, planner.Observer, planner.Interrupts)
 	d.sandboxEffects = effects.New(ws.EffectsOptions())
 	request := planning.Request{
-		Restore: d.Backup.ID, Only: d.selection.OnlyFlagValues, SkipBackupBeforeRollback: true, IsQuiet: true,
+		Restore: d.Backup.ID, Only: d.selection.OnlyFlagValues, SkipBackupBeforeRestore: true, IsQuiet: true,
 	}
 	planned, err := planner.Plan(ctx, planning.Basis{}, request)
 	p := planned.Plan

@@ -47,7 +47,7 @@ func (c *Commands) execute(
 func (c *Commands) executeWithSurroundingBackups(
 	ctx context.Context, job execution.Job, progress execution.Progress,
 ) (execution.Progress, error) {
-	progress, err := c.runner.BackUpDataEndangeredByJob(ctx, progress, job)
+	progress, err := c.runner.ProtectRunningDatabaseMembers(ctx, progress, job)
 	if err != nil {
 		return progress, err
 	}

@@ -111,8 +111,8 @@ func TestBreakIn(t *testing.T) {
 		return
 	}
 
-	// A saved plan remembers its time, and the backup that undoes it goes into the present.
-	s.prints(s.applies(0, asOf, "-restore="+kept[0].ID, "-only=application.notes"), "To undo the rollback")
+	// A saved plan remembers its time, and says that no backup can undo it.
+	s.prints(s.applies(0, asOf, "-restore="+kept[0].ID, "-only=application.notes"), "Apply complete")
 	s.refuses([]string{"nothing to restore"}, "apply", asOf)
 	remove := []string{"backup", "remove", "-auto-approve"}
 	for _, b := range s.backups() {

@@ -46,8 +46,9 @@ func TestPointInTime(t *testing.T) {
 	target, later := s.commitsForSomeSeconds(), s.commitsForSomeSeconds()
 	s.commitsAndAwaitsTheTimer()
 	s.copiesAsOf(later)
+	s.undoesRestoreUnderWriter(target)
 	s.restoresTo(target)
-	s.restoresTo(later) // This undoes the first restore.
+	s.restoresTo(later) // This time lies on the timeline that the first restore has left.
 	s.bringsDroppedDatabaseBack()
 	if torture() {
 		s.killedUploadLosesNothing()
@@ -178,6 +179,29 @@ func (s *walShop) restoresTo(entry ledgerEntry) {
 	s.prints(s.appliesWithoutAlarm(restoreFlags(entry.at)...), "To undo the restore", "-only=volume.shop_pgdata")
 	s.holdsExactly(entry)
 	s.expectSlots(1)
+}
+
+// ledgerWriter commits numbered rows until the server stops, and logs each number that the server has acknowledged.
+const ledgerWriter = `c=$(docker ps -qf name=shop_db); i=0
+while i=$((i + 1)); docker exec $c psql -qc "insert into ledger values ($i)"; do echo $i >>/root/acknowledged; sleep 0.1; done`
+
+// undoesRestoreUnderWriter restores to a time while a client writes, and expects the printed undo to bring back every
+// row that the client saw committed.
+func (s *walShop) undoesRestoreUnderWriter(entry ledgerEntry) {
+	s.t.Helper()
+	s.sql("create table ledger (n int)")
+	s.on("w1", "systemd-run -q --unit ledger-writer sh -c "+singleQuoted(strings.ReplaceAll(ledgerWriter, "$", "$$")))
+	s.succeeds("w1", "test -s /root/acknowledged")
+	restored := s.appliesWithoutAlarm(restoreFlags(entry.at)...)
+	s.holdsExactly(entry)
+
+	_, undo, _ := strings.Cut(restored.stdout, "To undo the restore:")
+	undo, _, _ = strings.Cut(strings.TrimSpace(undo), "\n")
+	s.appliesWithoutAlarm(append(strings.Fields(strings.TrimPrefix(undo, "requeen apply")), "-approve="+diag.DataReplaced)...)
+	last := s.on("w1", "tail -n 1 /root/acknowledged")
+	if kept := s.sql("select count(*) from ledger where n <= " + last); kept != last {
+		s.t.Errorf("the undo has brought back %s of %s acknowledged rows", kept, last)
+	}
 }
 
 // copiesAsOf expects a dump to have an entry's commits, and a restore into another volume to leave the server alone.

@@ -94,10 +94,7 @@ func TestRollback(t *testing.T) {
 	s.runs("old", "200000", good)
 	s.succeeds("m1", "! docker exec $(docker ps -q --filter name=data_mail) env | grep BAD")
 
-	// The broken state can't be backed up.
-	s.edit("\n  applications {", "\n  volume \"notes_files\" {\n node = \"m1\"\n before { command = [\"false\"] }\n }\n  applications {")
 	again := []string{"apply", restore, "-only=application.notes", "-auto-approve", rollbackApproval}
-	s.refuses([]string{"Nothing was rolled back", "-skip-backup"}, again...)
 	s.prints(s.does(append(again, "-skip-backup")...), "no command undoes this rollback", "1 of 1 container")
 
 	if starts := s.on("m1", "cat /srv/starts/* | sort -u"); starts != "new new new\nold old old" {

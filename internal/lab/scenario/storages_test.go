@@ -233,7 +233,9 @@ func (s *storage) reachesCaps(digest string) {
 	if s.front.Full.Status != 0 {
 		s.front.IsFull.Store(true)
 		defer s.front.IsFull.Store(false)
-		s.does(restore...)
+		namesCap(s.front.Full, restore...)
+		s.hasLedger(today)
+		s.does(append(restore, "-skip-backup")...)
 		s.hasLedger(digest)
 		namesCap(s.front.Full, "validate", "-repository")
 	}

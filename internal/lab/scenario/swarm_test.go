@@ -368,6 +368,7 @@ type backup struct {
 	Node   string `json:"node"`
 	NodeID string `json:"node_id"`
 	Kind   string `json:"kind"`
+	Undoes string `json:"undoes"`
 	Raft   struct {
 		Term, Index uint64
 		Objects     struct{ Services, Secrets, Configs, Networks, Nodes int }
@@ -397,7 +398,7 @@ func (s *swarm) backups() []backup {
 	if len(repositories) != 1 {
 		s.t.Fatalf("%d repositories are listed", len(repositories))
 	}
-	return repositories[0].Backups
+	return slices.DeleteFunc(repositories[0].Backups, func(b backup) bool { return b.Undoes != "" }) // latest is no undo
 }
 
 // oneVerifiedBackup says that exactly one backup is there, verified and whole.

@@ -89,7 +89,7 @@ func (p *page) applicationPage(name, id string) string {
 func backupCaveat(a verdict.Application, b *state.Backup) string {
 	switch {
 	case b.IsUndo():
-		return " (before a rollback)"
+		return " (before a restore)"
 	case statusOfBackup(b) == dayFailed || slices.ContainsFunc(sourcesOfApplication(a, b), isFlawed):
 		return " (suspect)"
 	}

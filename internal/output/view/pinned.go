@@ -10,6 +10,9 @@ import (
 
 // pinnedState is a backup's state in a list, with whether it is pinned.
 func pinnedState(b state.Backup, verbose bool) string {
+	if b.Pinned == nil && b.IsUndo() {
+		return "undo, " + backupState(b, verbose)
+	}
 	if b.Pinned == nil {
 		return backupState(b, verbose)
 	}

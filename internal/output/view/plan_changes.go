@@ -73,7 +73,9 @@ func stepChanges(step document.Step) (diff layout.Diff) {
 	switch {
 	case step.Kind == document.Verify:
 		note := fmt.Sprintf("in repository %q", step.Repository)
-		if len(step.Only) > 0 {
+		if step.IsForUndo() {
+			note += ", of what is replaced, for the undo"
+		} else if len(step.Only) > 0 {
 			note += ", only of " + words.List(step.Only)
 		}
 		add(layout.Add, kindWithQuotedName("backup", step.Backup), note)

@@ -148,7 +148,7 @@ func (v planView) stepDetails(step document.Step) []layout.Block {
 		if codes := stepHazardCodes(v.Plan, step.ID); len(codes) > 0 {
 			text += " See " + words.List(codes) + "."
 		}
-	} else if step.Kind == document.ArchiveData && step.Data != nil {
+	} else if step.Kind == document.ArchiveData && step.Data != nil && !step.IsForUndo() {
 		text = describeDatabaseMethods(step.Data.Sources)
 	} else if v.shortActionText(step) == "" {
 		_, text, _ = strings.Cut(step.Reason, ". ")
@@ -263,6 +263,10 @@ func (v planView) shortActionText(step document.Step) string {
 		return "finish the restore, and start what it stopped"
 	case step.Kind == document.Start && step.Risk == document.Interrupts:
 		return "restart Docker"
+	case step.IsForUndo() && step.Kind == document.Verify:
+		return "check the backup for the undo, and store it"
+	case step.IsForUndo() && step.Data != nil:
+		return dataActionText(step) + " for the undo"
 	case step.Kind == document.Verify && step.Drill != "":
 		return "test the backup in a drill on " + step.Drill + ", and store it"
 	case step.Kind == document.Verify:

@@ -59,9 +59,12 @@ func HeldCase(name, about string, only []string, edit func(*state.State, *state.
 	return g
 }
 
+// RestoreWithUndo are the steps that replace the data of a volume on w1.
+const RestoreWithUndo = "archive m2, quiesce m1, archive-data w1, verify m2, restore-volume w1, resume m1, await-services m1"
+
 func DataRestoreCases() []Golden {
 	const (
-		both     = "quiesce m1, restore-volume w1, restore-volume m1, resume m1, await-services m1"
+		both     = "archive m2, quiesce m1, archive-data w1+m1, verify m2, restore-volume w1, restore-volume m1, resume m1, await-services m1"
 		restored = "prepare m2, hold m2, fence m1, fence m3, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, join m3, update-node m3, remove-node m3, rotate-join-tokens m2, await w1"
 	)
 	lostAll := func(name, about string, edit func(*state.State, *state.Backup)) Golden {
@@ -115,14 +118,14 @@ func DataRestoreCases() []Golden {
 	whole := HeldCase("data-restore-swarm", "A restore of swarm and data is asked for: what the volume holds is set aside.", nil, nil)
 	return []Golden{
 		HeldCase("data-restore", "A volume is restored into a swarm that is well: nothing of the swarm is touched but who uses it.", volume, nil).
-			want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ135"),
+			want(RestoreWithUndo, "RQ135"),
 		without(HeldCase("data-restore-exclude", "All data are restored and the swarm is not.", nil, nil), "swarm").want(both, "RQ135", "RQ135"),
 		HeldCase("data-restore-gone", "The volume is not on its node: it is made, and nothing is destroyed.", volume, func(st *state.State, _ *state.Backup) {
 			st.Host("w1").Volumes[0] = state.Volume{Name: "db_pgdata", Looked: state.Absent}
 		}).want("quiesce m1, restore-volume w1, resume m1, await-services m1"),
 		waitingToo("data-restore-awaited", "A restore is asked for of a service that waits for other data, of which a restore was cut.").want("", "RQ236"),
 		waitingToo("data-restore-awaited-excluded", "The same, and what it waits for is left out by name.", "volume.pgdata").
-			want("quiesce m1, restore-volume m1, resume m1, await-services m1", "RQ135"),
+			want("archive m2, quiesce m1, archive-data m1, verify m2, restore-volume m1, resume m1, await-services m1", "RQ135"),
 		HeldCase("data-restore-undeclared", "The backup holds a volume that no block declares any more, and its location is not decrypted.", volume, nil).
 			With(strings.Replace(HeldConfig(AllRungs), `volume "pgdata"`, `volume "other"`, 1)).want("", "RQ236"),
 		HeldCase("data-restore-not-held", "What is asked for is not in the backup.", []string{"volume.redis"}, nil).want("", "RQ236"),
@@ -144,14 +147,14 @@ func DataRestoreCases() []Golden {
 		without(lostAll("data-restore-lost-without", "The same, and the volume is left out by name.", func(st *state.State, _ *state.Backup) { Lose(st, "w1") }), "volume.pgdata").
 			want(restored[:len(restored)-len(", await w1")]+", restore-volume m1, resume m2, await-services m2", "RQ209", "RQ301", "RQ125", "RQ134", "RQ136"),
 		whole.want("prepare m2, hold m2, fence m3, hold m1, save m1, fence m1, restore m2, start m2, init m2, join m3, join m1, rotate-join-tokens m2, await w1, restore-volume m1, restore-volume w1, resume m2, await-services m2, stop m1, archive m1, start m1, verify m1",
-			"RQ125", "RQ134", "RQ135", "RQ135", "RQ103"),
+			"RQ177", "RQ125", "RQ134", "RQ135", "RQ135", "RQ103"),
 		waiting("data-restore-cut", "A restore of data was cut: its services wait, and it is gone on with under its own name.", "volume.pgdata", nil).
-			want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ135"),
+			want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ177", "RQ135"),
 		waiting("data-restore-cut-stuck", "A restore of data was cut, and its backup is gone since.", "volume.pgdata", func(_ *state.State, b *state.Backup) { b.ID = "20250309T000000Z-0a1b2c" }).want("", "RQ217"),
 		deployed("data-restore-deployed", "A restore of data was cut, and docker stack deploy has let its service run since: whose data are worth more, requeen can't know.", nil).want("", "RQ293"),
 		without(deployed("data-restore-deployed-kept", "The same, and what is there is to be kept.", nil), "volume.pgdata").want("resume m1"),
 		deployed("data-restore-deployed-empty", "The same, and by the host's account there was nothing in place when the restore began.", wasEmpty).
-			want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ193", "RQ135"),
+			want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ177", "RQ193", "RQ135"),
 		deployed("data-restore-deployed-back", "The same, and the host had put the data back before.", func(st *state.State, r *state.RestoreRecord) {
 			wasEmpty(st, r)
 			st.Host("w1").DataRestores[0].Phase = state.RestoreDone

@@ -47,7 +47,7 @@ func incrementalCases() []Golden {
 			ArmWorker(st)
 		}).With(Config(3, LocalRepository, dataBackup("incremental = true\nschedule {\n  at = \"03:10\"\n  on = \"w1\"\n}"))).want("", "RQ262"),
 		restore("incremental-restore", "A host without restic gets a copy, so a snapshot is restored there.", ResticHere).
-			want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ135"),
+			want(RestoreWithUndo, "RQ135"),
 		restore("incremental-restore-host", "The host can have no restic: no service is stopped.", ArmWorker).want("", "RQ262"),
 		restore("incremental-restore-here", "The machine that restores has no restic.", func(*state.State) {}).want("", "RQ262"),
 	}

@@ -65,6 +65,6 @@ func sourcesCases() []Golden {
 			}
 			Lose(st, "w1")
 		}).With(Config(3, LocalRepository, nasRepository, strings.TrimSuffix(copiesBackup, "}\n")+"  "+strings.ReplaceAll(strings.TrimSpace(continues), "\n", "\n  ")+"\n}\n")).want("copy nas", "RQ285", "RQ301"),
-		older.want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ186", "RQ135"),
+		older.want(RestoreWithUndo, "RQ186", "RQ135"),
 	}
 }

@@ -36,7 +36,7 @@ func BindMounts(paths ...string) []state.DataMount {
 // Brought lists what the steps of a plan bring back, and where.
 func Brought(p *document.Plan) string {
 	var list []string
-	for _, s := range p.Steps {
+	for _, s := range StepsWithoutUndo(p) {
 		text := string(s.Kind)
 		switch {
 		case s.RestoresSource():
@@ -53,6 +53,11 @@ func Brought(p *document.Plan) string {
 		list = append(list, text)
 	}
 	return strings.Join(list, ", ")
+}
+
+// StepsWithoutUndo returns a plan's steps, except those of the backup that undoes its restore.
+func StepsWithoutUndo(p *document.Plan) []document.Step {
+	return slices.DeleteFunc(slices.Clone(p.Steps), document.Step.IsForUndo)
 }
 
 func HeldObject(kind, id, name string, fields ...string) state.Spec {

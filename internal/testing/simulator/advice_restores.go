@@ -30,7 +30,7 @@ var (
 	restorePattern   = regexp.MustCompile(`requeen (?:plan|apply)((?: '?-\S*[^\s.,;:)])+)`)
 	conditionPattern = regexp.MustCompile(`(?i)\b(then|once|afterwards)\b`)
 	// returnPattern matches the offer to return to a state that the command itself has saved.
-	returnPattern = regexp.MustCompile(`To undo the rollback|To go back to this state`)
+	returnPattern = regexp.MustCompile(`To undo the (rollback|restore)|To go back to this state`)
 )
 
 func printedRestores(text string) (list []printedRestore) {

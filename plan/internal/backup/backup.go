@@ -44,6 +44,13 @@ func copiesStateWithoutStoppingDocker(n *cluster.Need) bool {
 
 // addSwarmStateBackupSteps adds the steps that copy, verify and store the swarm's state on the chosen manager.
 func (p *Planner) addSwarmStateBackupSteps(n *cluster.Need, c choice) {
+	for _, s := range p.swarmStateBackupSteps(n, c) {
+		p.AddNodeStep(c.voter.Node, s)
+	}
+}
+
+// swarmStateBackupSteps returns the steps that addSwarmStateBackupSteps adds. A live copy has two.
+func (p *Planner) swarmStateBackupSteps(n *cluster.Need, c choice) (steps []document.Step) {
 	node, name := c.voter.Node, c.voter.Node.Declared.Name
 	live := copiesStateWithoutStoppingDocker(n)
 	step := func(kind document.Kind, risk document.Risk, timeout time.Duration, reason string) {
@@ -78,7 +85,7 @@ func (p *Planner) addSwarmStateBackupSteps(n *cluster.Need, c choice) {
 			}
 		}
 		s.Reason = words.Sentence(reason)
-		p.AddNodeStep(node, s)
+		steps = append(steps, s)
 	}
 	if live {
 		step(document.Archive, document.Safe, liveSwarmCopyTimeout, fmt.Sprintf("%s. Copies %s's swarm state (%s) on its "+
@@ -86,7 +93,7 @@ func (p *Planner) addSwarmStateBackupSteps(n *cluster.Need, c choice) {
 			p.describeWhyDue(n), name, words.DecimalSize(node.Host.SwarmDir.Bytes), c.reason))
 		step(document.Verify, document.Safe, verifyTimeout, p.describeVerifyStep(n)+
 			". If the copy is missing any earlier write, makes a new copy first")
-		return
+		return steps
 	}
 	step(document.Stop, document.Interrupts, stopDockerTimeout, fmt.Sprintf("%s. Stops %s's engine while its state is "+
 		"copied. %s", p.describeWhyDue(n), name, c.reason))
@@ -102,6 +109,7 @@ func (p *Planner) addSwarmStateBackupSteps(n *cluster.Need, c choice) {
 		step(document.Start, document.Safe, hosts.StartDockerTimeout, back)
 	}
 	step(document.Verify, document.Safe, verifyTimeout, p.describeVerifyStep(n))
+	return steps
 }
 
 // describeWhyDue returns a sentence, without its full stop, that states why the backup is due.
@@ -303,7 +311,7 @@ func isStepOfBackup(s document.Step, n *cluster.Need) bool {
 func (p *Planner) CleanupSummary(needs []*cluster.Need) string {
 	var left, parts []string
 	for _, s := range p.Plan.Steps {
-		part := s.Purpose() != document.ForBackup
+		part := s.Purpose() != document.ForBackup || s.IsForUndo()
 		for _, n := range needs {
 			part = part || isStepOfBackup(s, n)
 		}

@@ -41,7 +41,7 @@ func TestLatestTellsOfDataOfNoOneMoment(t *testing.T) {
 	if err != nil || len(p.Steps) == 0 {
 		t.Fatal(err, plantest.InLines(p))
 	}
-	if p.Steps[1].DataRestore.Backup == whole.ID {
+	if plantest.StepsWithoutUndo(p)[1].DataRestore.Backup == whole.ID {
 		return
 	}
 	said := ""

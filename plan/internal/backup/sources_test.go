@@ -155,7 +155,7 @@ func TestTheLatestBackupOfData(t *testing.T) {
 			t.Fatal(err)
 		}
 		from := ""
-		for _, s := range p.Steps {
+		for _, s := range plantest.StepsWithoutUndo(p) {
 			from = map[string]string{newest.ID: "newest", older.ID: "older"}[s.DataRestore.Backup]
 		}
 		said := ""

@@ -94,7 +94,7 @@ func (p *Planner) AddRestoreFilesStep(goal cluster.Goal, c *lineage.Candidate, p
 		place.Node, f.backup.ID, age, size)
 	p.Plan.Steps[id-1].Repository = c.Repository
 	p.AddHazard(diag.FilesReplaced, id, place.Node, "The requested files of %s are restored as they were %s ago (%s). "+
-		"Current files that differ are moved aside, not deleted",
+		"Current files that differ are moved aside, not deleted. No command undoes this, so move them back by hand",
 		f.source.ID(), age, words.Time(f.backup.TakenAt))
 	p.allowChangedSymlinks(id, f.source, FindRetargetedSymlinks(c.Backup, f.source, place, n, true),
 		"To get the files onto this machine instead: "+f.extractFilesCommand())

@@ -23,6 +23,8 @@ type Planner struct {
 	Places     *DestinationResolver
 	Images     *ImageChooser
 	Containers *ContainerChooser
+	// AddStopAndUndoSteps surrounds the steps that stop the workloads of a restore with the backup that undoes it.
+	AddStopAndUndoSteps func(r Restore, addStopSteps func())
 }
 
 // DestinationResolver determines where the sources of a backup are restored to, and whether they can be restored.
@@ -48,13 +50,13 @@ type ContainerChooser struct {
 func NewPlanner(d *draft.Draft, finder *latest.Finder) *Planner {
 	places := &DestinationResolver{d, finder}
 	images := &ImageChooser{d, places}
-	return &Planner{d, finder, places, images, &ContainerChooser{d, places, images}}
+	return &Planner{Draft: d, finder: finder, Places: places, Images: images, Containers: &ContainerChooser{d, places, images}}
 }
 
 // AddRestoreSteps adds all steps of the restore r, phase by phase. The run stages the data before the first step.
 // Replacing a host and moving a swarm call the phases one by one instead, because their hosts join in between.
 func (p *Planner) AddRestoreSteps(r Restore) {
-	p.AddRecordAndStopSteps(r)
+	p.AddStopAndUndoSteps(r, func() { p.AddRecordAndStopSteps(r) })
 	p.AddDumpAndDefinitionSteps(p.AddImageAndFileSteps(r))
 	p.AddRestartWorkloadsSteps(r)
 	p.AddWaitStep(r)

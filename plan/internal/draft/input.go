@@ -38,7 +38,7 @@ type Input struct {
 	Only, Exclude []string
 	// AcceptedLosses lists the IDs of the data without which services may start (-approve=RQ188:SOURCE).
 	AcceptedLosses []string
-	// SkipBackup rolls applications back without a backup of what is replaced (-skip-backup).
+	// SkipBackup restores without a backup of what is replaced (-skip-backup).
 	SkipBackup bool
 	// Files lists the clean, relative paths to restore in the single volume or directory that Only names (-files).
 	Files []string

@@ -26,7 +26,7 @@ func TestAVolumeIsNotRefusedForAnotherDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if plantest.StepsOf(p) != "quiesce m1, restore-volume w1, resume m1, await-services m1" {
+	if plantest.StepsOf(p) != plantest.RestoreWithUndo {
 		t.Errorf("planned is %q: %+v", plantest.StepsOf(p), p.Unmet)
 	}
 }

@@ -91,7 +91,7 @@ func (p *Planner) PlanSelectedPartsRestore() {
 	slices.Sort(stopped)
 	for _, service := range slices.Compact(stopped) {
 		if db := p.Cluster.Workloads.DatabaseLostByStop(service); db != nil && !p.restoresAnonymousVolume(db) {
-			p.Plan.Steps, p.Plan.Rollback, p.Plan.Comparisons = p.Plan.Steps[:before], nil, nil
+			p.Plan.Steps, p.Plan.Rollback, p.Plan.Undo, p.Plan.Comparisons = p.Plan.Steps[:before], nil, nil, nil
 			p.AddUnmetGoal(cluster.Unmet{
 				Code:   diag.DataUnfit,
 				About:  cluster.Goal{Value: "restore data of backup " + p.In.Restore},

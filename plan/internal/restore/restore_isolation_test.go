@@ -45,11 +45,11 @@ func TestOneOfTwoFailedApplicationsIsRestoredAlone(t *testing.T) {
 	in := twoFailedApplications(t)
 	in.Restore, in.Only = "latest", []string{"volume.pgdata"}
 	p, err := plan.Build(in)
-	if err != nil || plantest.StepsOf(p) != "quiesce m1, stop-containers w1, restore-volume w1, resume m1, await-services m1" {
+	if err != nil || plantest.StepsOf(p) != "archive m2, quiesce m1, stop-containers w1, archive-data w1, verify m2, restore-volume w1, resume m1, await-services m1" {
 		t.Fatalf("%v: %s %+v", err, plantest.StepsOf(p), p.Unmet)
 	}
-	r := p.Steps[0].DataRestore
-	got := fmt.Sprint(r.Services, r.InPlaceOf, r.TakesOver[failedRestore], lists.Map(p.Steps[1].Containers, func(c document.ContainerWork) string { return c.Name }))
+	r := p.Steps[1].DataRestore
+	got := fmt.Sprint(r.Services, r.InPlaceOf, r.TakesOver[failedRestore], lists.Map(p.Steps[2].Containers, func(c document.ContainerWork) string { return c.Name }))
 	if want := "[db_postgres db_web] [] [volume.pgdata container.adminer@w1] [adminer]"; got != want || len(p.Unmet) > 0 {
 		t.Errorf("got %s, want %s; unmet: %+v", got, want, p.Unmet)
 	}
@@ -105,7 +105,7 @@ func TestANodeThatIsAwayLeavesACommandForTheOtherApplication(t *testing.T) {
 		t.Fatalf("%v: %+v", err, p.Unmet)
 	}
 	in.Restore, in.Only = backup, []string{"directory.traefik"}
-	if p, err := plan.Build(in); err != nil || len(p.Steps) == 0 || !slices.Equal(p.Steps[0].DataRestore.Services, []string{"proxy"}) {
+	if p, err := plan.Build(in); err != nil || len(p.Steps) < 2 || !slices.Equal(p.Steps[1].DataRestore.Services, []string{"proxy"}) {
 		t.Errorf("%v: %s %+v", err, plantest.StepsOf(p), p.Unmet)
 	}
 }

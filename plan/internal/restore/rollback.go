@@ -16,7 +16,6 @@ import (
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/latest"
 	"github.com/requeen/requeen/plan/internal/selection"
-	"github.com/requeen/requeen/schema"
 )
 
 // rollback plans the return of whole applications to a backup. All their services and containers stay stopped from
@@ -149,8 +148,7 @@ func (b *rollback) refuseRollback(code, remedy, format string, args ...any) {
 	})
 }
 
-// recordRollbackInPlan sets Plan.Rollback, which records the applications that are rolled back and the backup that is
-// made first so that the rollback can be undone. It warns if no such backup is made.
+// recordRollbackInPlan sets Plan.Rollback, which records the applications that are rolled back and the flags that undo that.
 func (b *rollback) recordRollbackInPlan(r data.Restore) {
 	d := &document.Rollback{
 		ID:           r.ID,
@@ -172,50 +170,30 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 	if len(undone) > 0 {
 		d.UndoParts = selection.OnlyAndExcludeFlags(slices.Concat(undone,
 			slices.DeleteFunc(slices.Clone(b.unexpandedOnlySelectors), selection.IsApplicationSelector)),
-			selection.ExcludesForSuggestedRestore(b.unexpandedExcludeSelectors, b.parts.Live, b.parts.LiveAttachments))
+			slices.Concat(b.sharedImagesWithDigestTags(r),
+				selection.ExcludesForSuggestedRestore(b.unexpandedExcludeSelectors, b.parts.Live, b.parts.LiveAttachments)))
 	}
-	block := cmp.Or(b.Cluster.Declared.Backup(b.from.Backup.Backup),
-		lists.FindPointer(b.Cluster.Declared.Backups, func(o *schema.Backup) bool { return o.Applications != nil }))
-	why := ""
-	switch {
-	case b.interruptedRollback != nil: // The interrupted rollback made its backup before it replaced anything.
+	if b.interruptedRollback != nil {
 		d.ID = b.interruptedRollback.ID
-	case b.In.SkipBackup:
-		why = "you passed -skip-backup"
-	case len(undone) == 0:
-		why = "no service or container of " + words.Some(b.applications) + " is left"
-	case block == nil:
-		why = "no backup block covers the applications"
-	default:
-		d.BackupBlock = block.Name
-		if block.Applications != nil &&
-			!slices.ContainsFunc(b.unexpandedOnlySelectors,
-				func(part string) bool { return b.quickBackupMayLack(part, undone) }) {
-			d.BackupOnly = undone
-		}
-	}
-	replacesData := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return !d.OnlyIfMissing })
-	if replacesData && d.BackupBlock != "" {
-		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
-			Text: "A backup is made first, so that the rollback can be undone. " +
-				"Writes after that backup are kept only in the data that is moved aside.",
-			Remedy: "To avoid such writes, stop the clients first."})
-	}
-	if why != "" {
-		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
-			Code:   diag.LeftAsItIs,
-			Text:   "No backup is made first, so no command undoes this rollback: " + why + ".",
-			Remedy: "Replaced data is still moved aside. To list it afterwards: requeen status -all",
-		})
 	}
 }
 
-// quickBackupMayLack reports whether a part of -only may be missing from a quick backup that covers only the given
-// applications.
-func (b *rollback) quickBackupMayLack(part string, applications []string) bool {
-	held := b.from.Backup.Source(part)
-	isOwnCopy := held != nil && held.IsLeftBehind && state.IncludesApplication(applications, held.Application)
-	return !selection.IsApplicationSelector(part) && !isOwnCopy
+// sharedImagesWithDigestTags returns the IDs of the current images that other applications use under a tag which r gives
+// to an image named by its digest. Such a tag always means that image, so the undo leaves it alone.
+func (b *rollback) sharedImagesWithDigestTags(r data.Restore) (ids []string) {
+	for _, load := range r.Images {
+		reference := load.Source.Image.Reference
+		others := slices.DeleteFunc(b.applicationsUsingImageTag(load), b.FlagsSelectApplication)
+		if !state.IsImmutableImageReference(reference) || len(others) == 0 {
+			continue
+		}
+		for _, s := range b.Cluster.Sources.All {
+			if s.Image != nil && s.Image.Reference == state.TagForRestoredImage(reference) {
+				ids = lists.AppendIfAbsent(ids, s.ID())
+			}
+		}
+	}
+	return ids
 }
 
 // planSteps adds the services and containers to stop and to wait for to r, and then adds the rollback's steps to the

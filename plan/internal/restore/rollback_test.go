@@ -100,7 +100,6 @@ func TestRollback(t *testing.T) {
 			parts := &in.State.Parts[0]
 			parts.Held, parts.Live = append(parts.Held, plantest.Shop()[0]), append(parts.Live, plantest.Shop()[0])
 		}, says: "-only=application.shop"},
-		"later writes":                            {steps: whole, says: "Writes after that backup are kept only in the data that is moved aside"},
 		"an unknown image":                        {edit: fromRegistry, steps: "quiesce, " + volume + specs + end, says: "does not record which image shop:1 pointed to"},
 		"only an unknown image":                   {exclude: "volume.*", edit: sameSpecs, says: "To keep the current image, add -exclude=image.shop:1"},
 		"an unknown image is excluded":            {exclude: "volume.* image.shop:1", edit: sameSpecs, says: "everything that you asked for already matches backup"},
@@ -119,7 +118,7 @@ func TestRollback(t *testing.T) {
 		"nor for one volume":                   {only: "volume.shop_files", edit: undo, steps: "quiesce, " + volume + "resume, await-services", says: "from backup 2"},
 		"one of specs is taken over":           {exclude: "image.* volume.*", edit: specsInterrupted, steps: "quiesce, " + specs + end},
 		"one of specs is taken over with data": {edit: specsInterrupted, steps: whole},
-		"an interrupted one is taken over":     {edit: interrupted, steps: whole, says: "roll shop back"},
+		"an interrupted one is taken over":     {edit: interrupted, steps: whole, says: "back up shop, then roll it back"},
 		"no restore of data releases it":       {only: "volume.shop_files", edit: interrupted, says: "RQ282 A rollback to backup"},
 		"no plain plan releases it": {edit: func(in *plan.Input) { interrupted(in); in.Restore, in.Only = "", nil },
 			steps: "any", says: "RQ282 A rollback to backup"},

@@ -72,7 +72,7 @@ func (p Planner) ReplayAll(backup string, held state.BackupData, database string
 func (p Planner) AddStoreStep(replay document.Replay) {
 	if s, isLive := p.liveServer(replay.Database); isLive {
 		work := &document.WALWork{Database: s.name, Repositories: replay.Repositories, PrecedesRestore: true}
-		p.addStep(s, document.StoreWAL, work, "Stores the newest WAL of "+s.name+", so that the restore can be undone.", "")
+		p.addStep(s, document.StoreWAL, work, "Stores the newest WAL of "+s.name+", so that a later restore can reach it.", "")
 	}
 }
 

@@ -5,13 +5,11 @@ import (
 	"context"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/plan/document"
 )
 
 // Knowledge holds the newest observations of a command. A stage takes it from the stage before, and returns an updated
@@ -129,18 +127,4 @@ func WithFormerCopiesAbandoned(st *state.State, dataIDs []string) *state.State {
 		return st
 	}
 	return WithPendingChecks(st, health.MergePendingChecks(st.Swarm.Owed, state.Owed{GivenUp: dataIDs}))
-}
-
-// BackupBeforeRollback returns the backup that was made before a rollback, or nil if the newest observation lists none.
-func (k Knowledge) BackupBeforeRollback(rollback *document.Rollback) *state.Backup {
-	if k.Latest == nil {
-		return nil
-	}
-	undoesIt := func(b *state.Backup) bool { return b.IsUndo() && b.Pinned.Undoes == rollback.ID }
-	for _, repo := range k.Latest.Repositories {
-		if b := lists.FindPointer(repo.Backups, undoesIt); b != nil {
-			return b
-		}
-	}
-	return nil
 }

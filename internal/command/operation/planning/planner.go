@@ -326,7 +326,7 @@ func (b *builder) build(st *state.State, now time.Time) (*document.Plan, error) 
 		Backup: r.Backup, Create: r.CreateSwarm, Targets: r.Targets, Move: r.MoveStageRequest,
 		Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude,
 		AcceptedLosses: b.basis.Approvals.AcceptedCurrentCopyDataIDs,
-		Files:          r.filePaths(), SkipBackup: r.SkipBackupBeforeRollback,
+		Files:          r.filePaths(), SkipBackup: r.SkipBackupBeforeRestore,
 		Made: r.BlocksJustBackedUp, Quick: r.OnlyBackUpApplications,
 		First: r.IsBackupAroundOtherPlan, AfterRestore: r.AfterRestore,
 		Prune: r.OnlyPrune, Schedules: r.OnlyInstallSchedules, Maintenance: b.maintenanceRequest(),

@@ -88,7 +88,7 @@ func (r Request) withoutOwnLockAndLaterBackups(st *state.State) *state.State {
 func (b *builder) addReplanInputsToPlan(p *document.Plan, st *state.State) {
 	r := b.request
 	p.Request = &document.Request{Backup: r.Backup, Create: r.CreateSwarm,
-		CutOver: r.CutOver, SkipBackup: r.SkipBackupBeforeRollback,
+		CutOver: r.CutOver, SkipBackup: r.SkipBackupBeforeRestore,
 		NoLock: b.noLock, Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files,
 		IsBackupUnopened: p.Recovery != nil && r.Restore != "" && !hasDecryptedBackup(st),
 		Accepted:         b.basis.Approvals.AcceptedCurrentCopyDataIDs, BackupsAsOf: r.hideBackupsStoredAfter, Reboot: r.Reboot,
@@ -137,7 +137,7 @@ func requestOf(p *document.Plan) Request {
 		return Request{Targets: p.Targets}
 	}
 	return Request{Backup: r.Backup, CreateSwarm: r.Create, CutOver: r.CutOver,
-		SkipBackupBeforeRollback: r.SkipBackup, Restore: r.Restore,
+		SkipBackupBeforeRestore: r.SkipBackup, Restore: r.Restore,
 		Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files, Targets: p.Targets,
 		Reboot: r.Reboot, ReviewedBoots: p.Boots(), ReplaceCredentials: r.ReplaceCredentials}
 }
@@ -162,6 +162,6 @@ func RemainingRequest(run workspace.InterruptedRun) Request {
 	default:
 		return r.WithReviewedBackupChoice(review.EffectsOf(run.Plan))
 	}
-	r.SkipBackupBeforeRollback = false
+	r.SkipBackupBeforeRestore = false
 	return r.WithoutRestore()
 }

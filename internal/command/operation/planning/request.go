@@ -30,8 +30,8 @@ type Request struct {
 	Targets []string
 	// Only and Exclude name parts of a backup: swarm, volume.NAME, directory.NAME, image.NAME.
 	Only, Exclude []string
-	// SkipBackupBeforeRollback rolls applications back without a backup of what is replaced.
-	SkipBackupBeforeRollback bool
+	// SkipBackupBeforeRestore restores without a backup of what is replaced.
+	SkipBackupBeforeRestore bool
 	// Files are the paths to restore into the one volume or directory of Only, as they were typed.
 	Files []string
 	// CutOver asks for the cut-over of the declared move, and nothing else.
@@ -74,7 +74,7 @@ type Request struct {
 
 // HasAnyFlag reports whether any flag of a request is set.
 func (r Request) HasAnyFlag() bool {
-	choosesRestore := r.Restore != "" || r.Onto != "" || r.SkipBackupBeforeRollback || len(r.Only)+len(r.Exclude)+len(r.Files) > 0
+	choosesRestore := r.Restore != "" || r.Onto != "" || r.SkipBackupBeforeRestore || len(r.Only)+len(r.Exclude)+len(r.Files) > 0
 	return choosesRestore || r.conflictsWithRestore()
 }
 

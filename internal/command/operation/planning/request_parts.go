@@ -63,15 +63,13 @@ func (r Request) checkPartCombination() error {
 	namesSwarm := slices.Contains(r.Only, plan.PartSwarm)
 	restoresSwarm := (len(r.Only) == 0 || namesSwarm) && !slices.Contains(r.Exclude, plan.PartSwarm)
 	namesObjects := slices.ContainsFunc(r.Only, plan.IsObject)
-	isApplication := func(part string) bool { return strings.HasPrefix(part, "application.") }
 	switch {
 	case r.Restore == "" && (len(r.Only) > 0 || !restoresSwarm):
 		return flagError("-only and -exclude=swarm need -restore",
 			"These flags choose parts for a restore, but there is no -restore.",
 			"add "+cmdline.Flag("restore", cmdline.Latest)+", or the ID of a backup")
-	case r.SkipBackupBeforeRollback && !slices.ContainsFunc(r.Only, isApplication):
-		return flagError("-skip-backup needs -only=application.NAME",
-			"Only the rollback of an application makes a backup first.", "remove -skip-backup")
+	case r.SkipBackupBeforeRestore && r.Restore == "":
+		return flagError("-skip-backup needs -restore", "Only a restore makes a backup of what it replaces.", "remove -skip-backup")
 	case namesObjects && namesSwarm:
 		return flagError("-only can't contain both swarm and single objects",
 			"Restoring the swarm restores all objects, and removes newer ones.",

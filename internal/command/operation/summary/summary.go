@@ -1,5 +1,5 @@
 // Package summary implements the report stage: the last lines of a command. They list the user's tasks, the command that
-// undoes a rollback, the applications that are unwell, and the result of an apply.
+// undoes a restore, the applications that are unwell, and the result of an apply.
 package summary
 
 import (
@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/operation/execution"
@@ -17,7 +18,6 @@ import (
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/runfiles/journal"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -29,10 +29,9 @@ type Summary struct {
 	// ApplyResult is nil unless the command is an apply.
 	ApplyResult *Result
 
-	// lastEffectiveRollback is the last rollback that has changed something, and backupBeforeRollback the backup from
-	// before it. Both may be nil.
-	lastEffectiveRollback *document.Rollback
-	backupBeforeRollback  *state.Backup
+	// undo brings back what the last restore has replaced. It may be nil.
+	undo           *cmdline.Restore
+	undoesRollback bool
 }
 
 // Result is what the last line of an apply is made from.
@@ -53,12 +52,9 @@ type Result struct {
 func Of(progress execution.Progress) Summary {
 	s := Summary{UserTasks: progress.UserTasks}
 	for _, run := range progress.Runs {
-		if run.Purpose == execution.ForPlan && run.IsRolledBack {
-			s.lastEffectiveRollback = run.Plan.Rollback
+		if run.Purpose == execution.ForPlan && run.Undo != nil {
+			s.undo, s.undoesRollback = run.Undo, run.Plan.Rollback != nil
 		}
-	}
-	if s.lastEffectiveRollback != nil {
-		s.backupBeforeRollback = progress.Known.BackupBeforeRollback(s.lastEffectiveRollback)
 	}
 	return s
 }
@@ -88,13 +84,13 @@ func (s Summary) Print(ws *workspace.Workspace) {
 		for _, h := range document.Tasks(s.UserTasks, document.TaskOptional, document.TaskMissing, document.TaskRequired) {
 			writeNote(ws, ports.Event{Node: h.Node, Text: h.Text, Remedy: h.Remedy})
 		}
-		s.printRollbackUndoCommand(ws)
+		s.printUndoCommand(ws)
 		s.printUnrelatedUnhealthyWorkloads(ws)
 		return
 	}
 	s.printUnrelatedUnhealthyWorkloads(ws)
 	ws.Screen(ws.Out).WriteTasksLeftToUser(s.UserTasks)
-	s.printRollbackUndoCommand(ws)
+	s.printUndoCommand(ws)
 	if s.ApplyResult != nil {
 		ws.Screen(ws.Out).WriteResultLine(s.resultLine())
 	}

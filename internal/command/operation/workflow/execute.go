@@ -91,7 +91,7 @@ func (r *Runner) recheckAwaitedServices(
 func (r *Runner) endAsOfAndMarkRepositories(ctx context.Context, run execution.Run) (observation.Knowledge, error) {
 	p, known := run.Plan, run.Known
 	r.Workspace.SwitchRepositoriesToAsOf("")
-	if p.Recovery == nil { // the undo of a rollback and RecordRestoresRecoveryWouldUndo need the present backups
+	if p.Recovery == nil { // RecordRestoresRecoveryWouldUndo needs the present backups
 		known, _ = r.Observer.ObserveAndUpdateKnowledge(ctx, known, observe.Options{})
 	}
 	if !run.HasRecoveredSwarmAndData() || r.Workspace.NoLock {

@@ -20,9 +20,9 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// protectRunningDatabaseMembers handles a job that returns an old member to a replicated database. It refuses the job if that
+// ProtectRunningDatabaseMembers handles a job that returns an old member to a replicated database. It refuses the job if that
 // member could erase the living ones, and otherwise backs those up.
-func (r *Runner) protectRunningDatabaseMembers(
+func (r *Runner) ProtectRunningDatabaseMembers(
 	ctx context.Context, progress execution.Progress, job execution.Job,
 ) (execution.Progress, error) {
 	ws := r.Workspace

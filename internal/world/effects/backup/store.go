@@ -92,11 +92,12 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 	}
 	manifest := room.manifest(req, report, key)
 	manifest.Gaps, manifest.Misdated = state.RecentBackupGaps(req.Run.Backup, room.Reach.MaxAgeByBackupBlock[req.Run.Backup], earlier, manifest.TakenAt), state.FutureDatedBackupIDs(earlier, room.Reach.Now())
+	earlier = slices.DeleteFunc(earlier, func(b state.Backup) bool { return b.IsUndo() }) // no backup continues those
 	earlier = lineage.BackupsContinuedBy(manifest, takenBefore(earlier, manifest.TakenAt, room.Reach.Now()))
 	manifest.Suspect = raftdir.Suspect(report, earlier, req.Emptied)
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
 	manifest.Excluded, manifest.Homeless, manifest.Only, manifest.TaskImages = req.Excluded, req.Homeless, req.Only, req.TaskImages
-	manifest.Listening, manifest.AfterRestore = listening(), req.AfterRestore
+	manifest.Listening, manifest.AfterRestore, manifest.Undoes = listening(), req.AfterRestore, req.Undoes
 	manifest.UnstoredImages = room.confirmUnstoredImages(ctx, req.UnstoredImages, copied, key, earlier)
 	if req.Quick {
 		manifest.Kind = state.KindQuick

@@ -1,0 +1,94 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/internal/progress"
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/runfiles/journal"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// SkipUndoRemedy says how to restore if the backup that undoes the restore can't be made.
+const SkipUndoRemedy = "To restore without that backup, and so without an undo, repeat the command with -skip-backup"
+
+// addToResult records a stored backup. An undo protects nothing, so no verdict or hook is about it.
+func (r *Runner) addToResult(b state.Backup) {
+	if b.IsUndo() {
+		r.undo = &b
+		return
+	}
+	r.Result.Backups = append(r.Result.Backups, b)
+}
+
+// UndoBackup returns the stored backup that undoes the plan's restore, or nil.
+func (r *Runner) UndoBackup(restoreID string) *state.Backup {
+	if r.undo != nil || r.LatestObservation == nil {
+		return r.undo
+	}
+	return state.NewestUndo(r.LatestObservation.Repositories, restoreID)
+}
+
+// DiscardUndo makes the next attempt begin the undo's backup anew, because the services are about to run again.
+func (r *Runner) DiscardUndo(ctx context.Context) {
+	q := lists.Find(r.Progress.Backups, func(q *progress.Sequence) bool { return q.First().IsForUndo() })
+	if q == nil || !r.Progress.Begun(q) {
+		return
+	}
+	t := r.task(q.First())
+	if r.Progress.Open(q) {
+		call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
+		defer cancel()
+		_ = r.Hosts.RemoveRun(call, t.Step.Node, q.ID, r.Locks.HighestLock()) // otherwise the next plan removes it
+	}
+	if err := t.Record(journal.Record{Type: journal.Restart}); err != nil {
+		t.Note(t.Step, "the backup before the restore can't be reset: %v", err)
+	}
+}
+
+// UndoFailedError returns the error that ends a run whose undo can't be stored. The run is not continued, so that the next
+// command may do without the undo.
+func UndoFailedError(s document.Step, cause error) error {
+	failure, isOfStep := errors.AsType[*runerr.RunError](cause)
+	if !isOfStep || runerr.IsInterrupt(cause) {
+		return cause
+	}
+	detail := strings.TrimSpace(words.Sentence(failure.Diag.Summary) + " " + words.Sentence(failure.Diag.Detail))
+	e := runerr.OfStep(s, failure.Diag.Code, "The backup before the restore failed", detail+" Nothing was restored.",
+		"Repeat the command once a backup can be made. "+SkipUndoRemedy, failure.Err)
+	runerr.TraitsOf(e).PlansAnew = true
+	return e
+}
+
+// checkUndoReachesAllWrites fails if a container writes to a directory whose path was replaced after it had started. No
+// backup holds those files, and they are lost when the container stops.
+func (t *managerBackupTask) checkUndoReachesAllWrites(ctx context.Context) error {
+	for _, q := range t.Sequence.Data {
+		reader := t.runner.dataTask(q.First())
+		for _, sources := range words.GroupBy(reader.toRead(), func(s document.DataSource) string { return s.Node }) {
+			mounts := (&reading{t: reader}).mountsOf(ctx, sources)()
+			for _, s := range sources {
+				if missed := missedWrites(reader.backupData(s), sources, mounts); len(missed) > 0 {
+					return runerr.OfStep(t.Step, diag.DataNotRead, "A backup of "+s.ID()+" would be incomplete",
+						"Its path was replaced after "+words.Some(missed)+" had mounted it.", "", nil)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// isUndoOfFailedApplication reports whether the step would save a source that the run no longer replaces.
+func (t *dataTask) isUndoOfFailedApplication(s document.DataSource) bool {
+	return t.Step.IsForUndo() && slices.ContainsFunc(t.Journal.GivenUp, func(g journal.GivenUp) bool {
+		return g.Untouched && slices.Contains(g.Parts, s.ID())
+	})
+}

@@ -1,0 +1,75 @@
+package apply
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/apply/internal/restore"
+	"github.com/requeen/requeen/internal/base/cmdline"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// hasReplacedAnything reports whether the run has begun to replace data, or to roll anything back.
+func (r *stepRunners) hasReplacedAnything() bool {
+	_, hasReplaced := r.Progress.Replacing()
+	return hasReplaced || r.restores.IsHalfRolledBack()
+}
+
+// undoCommand returns the restore that brings back what the run has replaced, or nil.
+func (r *runner) undoCommand() *cmdline.Restore {
+	undo := r.Plan.Undo
+	if rollback := r.Plan.Rollback; undo == nil && rollback != nil && rollback.BackupBlock != "" { // an earlier release's plan
+		undo = &document.Undo{ID: rollback.ID, Parts: rollback.UndoParts}
+	}
+	if undo == nil {
+		return nil
+	}
+	b := r.backups.UndoBackup(undo.ID)
+	if b == nil {
+		return nil
+	}
+	command := selectCopiesInUse(cmdline.ApplyRestore(b.ID).WithStoredParts(undo.Parts), b)
+	for _, s := range r.Plan.Steps {
+		if s.Kind == document.RestoreVolume && r.Journal.Outcomes[s.ID].LeftOut {
+			command = withoutPart(command, restore.RestoredSourceID(s))
+		}
+	}
+	for _, d := range b.Data {
+		if d.Missing {
+			command = withoutPart(command, d.ID())
+		}
+	}
+	command.Only = slices.DeleteFunc(command.Only, r.restores.FailedApplications().LeftUntouchedAndUnstopped().ContainsID)
+	if len(command.Only) == 0 {
+		return nil
+	}
+	return &command
+}
+
+// selectCopiesInUse changes a restore from b so that a service which ran outside its data home gets the copy that it used.
+func selectCopiesInUse(command cmdline.Restore, b *state.Backup) cmdline.Restore {
+	isNamed := func(application string) bool {
+		return application != "" && state.IncludesApplication(command.Only, application)
+	}
+	for _, d := range b.Data {
+		copyInUse := d.ID() + "@" + d.AwayOn
+		isOwn := isNamed(d.Application) && lists.Count(d.OtherApplications, isNamed) == len(d.OtherApplications)
+		isSelected := isOwn || slices.Contains(command.Only, d.ID())
+		if isSelected && b.Holds(copyInUse) && !state.AnyPatternMatchesID(command.Exclude, copyInUse) {
+			command.Only = slices.DeleteFunc(command.Only, func(part string) bool { return part == d.ID() })
+			command.Only = lists.AppendIfAbsent(command.Only, copyInUse)
+		}
+	}
+	return command
+}
+
+// withoutPart returns a restore that leaves a source alone.
+func withoutPart(command cmdline.Restore, id string) cmdline.Restore {
+	command.Only = slices.DeleteFunc(command.Only, func(part string) bool { return part == id })
+	if slices.ContainsFunc(command.Only, plan.IsObject) && !slices.Contains(command.Exclude, id) { // an application includes it
+		return command.Excluding(id)
+	}
+	return command
+}

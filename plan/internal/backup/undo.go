@@ -1,0 +1,333 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/cmdline"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/retention"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/selection"
+	"github.com/requeen/requeen/schema"
+)
+
+// undoBackup is the quick backup that undoes a restore.
+type undoBackup struct {
+	document.Undo
+	need    *cluster.Need // its Sources are those that the backup holds
+	manager choice
+	// unsaved lists the IDs of the replaced sources that the backup can't hold.
+	unsaved []string
+}
+
+// AddStopAndUndoSteps calls addStopSteps, which stops the users of the data that r replaces, and surrounds its steps
+// with the backup that undoes r. It warns if r replaces something and gets no undo.
+func (p *Planner) AddStopAndUndoSteps(r data.Restore, addStopSteps func()) {
+	u, why := p.prepareUndo(r)
+	if why != "" {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
+			Text:   "No backup is made first, so no command undoes this " + restoreNoun(r) + ": " + why + ".",
+			Remedy: "Replaced data is still moved aside. To list it afterwards: requeen status -all"})
+	}
+	if u == nil {
+		addStopSteps()
+		return
+	}
+	p.Plan.Undo = &u.Undo
+	if u.need == nil { // An interrupted run has stored the backup.
+		addStopSteps()
+		return
+	}
+	n, manager := u.need, u.manager.voter.Node
+	stopped := r.StoppedServices()
+	needsServices := func(s *cluster.Source) bool { return s.Dump != nil && slices.Contains(stopped, s.Dump.Service) }
+	isReadEarly := func(s *cluster.Source) bool { return s.Image != nil || needsServices(s) }
+	swarmSteps := p.swarmStateBackupSteps(n, u.manager)
+	first := len(p.Plan.Steps)
+
+	// The swarm's state comes first, so that the backup has the services as they ran.
+	p.AddNodeStep(manager, swarmSteps[0])
+	p.addUndoReadStep(u, lists.Filter(n.Sources, isReadEarly))
+	addStopSteps()
+	p.addUndoReadStep(u, slices.DeleteFunc(slices.Clone(n.Sources), isReadEarly))
+	p.AddNodeStep(manager, swarmSteps[1])
+
+	for i := first; i < len(p.Plan.Steps); i++ {
+		if s := &p.Plan.Steps[i]; s.Purpose() == document.ForBackup {
+			s.Undoes = u.ID
+		}
+	}
+	if rollback := p.Plan.Rollback; rollback != nil {
+		rollback.BackupBlock, rollback.BackupOnly = n.Block.Name, n.Quick
+	}
+	p.warnOfIncompleteUndo(u, lists.Filter(n.Sources, needsServices))
+}
+
+func restoreNoun(r data.Restore) string {
+	if r.Purpose == data.PurposeRollback {
+		return "rollback"
+	}
+	return "restore"
+}
+
+// prepareUndo returns the undo of r. If there is none although r replaces something, it returns the reason.
+func (p *Planner) prepareUndo(r data.Restore) (_ *undoBackup, whyNone string) {
+	isDumpOfLostServer := func(d data.RestoredSource) bool {
+		return r.Purpose == data.PurposeRecovery && d.IsDump() &&
+			p.Cluster.Locator.DumpedFilesPresence(d.BackupRecord) == state.Absent
+	}
+	rollback := p.Plan.Rollback
+	if rollback == nil && len(slices.DeleteFunc(r.ReplacedSources(), isDumpOfLostServer)) == 0 {
+		return nil, ""
+	}
+	if swarm := p.Cluster.Observed.Swarm; r.Purpose == data.PurposeRecovery || swarm == nil || swarm.Epoch == r.ID {
+		return nil, "a restore of the whole swarm backs up no data"
+	}
+	stored, hasReplaced := p.undoOfInterruptedRestore(r)
+	// No host records that a rollback has changed a spec or an image.
+	continuesRollback := stored != nil && rollback != nil && rollback.ID == stored.UndoneRestoreID()
+	switch {
+	case stored != nil && stored.ID == r.From.Backup.ID: // r is that undo.
+		return nil, ""
+	case stored != nil && (hasReplaced || continuesRollback || r.Purpose == data.PurposeContinuation):
+		return storedUndo(stored, rollback), ""
+	case p.In.SkipBackup:
+		return nil, "you passed -skip-backup"
+	case hasReplaced, r.Purpose == data.PurposeContinuation:
+		return nil, "the interrupted restore has left no backup of the current data"
+	case rollback != nil && len(rollback.UndoParts) == 0:
+		return nil, "no service or container of " + words.Some(rollback.Applications) + " is left"
+	case p.In.AsOf != "":
+		return nil, "the repositories are read-only (-as-of)"
+	case p.In.NoLock:
+		return nil, "-lock=false writes to no repository"
+	}
+	return p.newUndoBackup(r)
+}
+
+// storedUndo returns the undo whose backup an interrupted run has stored.
+func storedUndo(b *state.Backup, rollback *document.Rollback) *undoBackup {
+	u := document.Undo{ID: b.UndoneRestoreID(), Parts: selection.OnlyAndExcludeFlags(b.Only, nil)}
+	if rollback != nil && rollback.ID == u.ID {
+		u.Parts = rollback.UndoParts
+	}
+	return &undoBackup{Undo: u}
+}
+
+// undoOfInterruptedRestore returns the newest backup that undoes the interrupted restore which r continues or supersedes,
+// or nil. It also reports whether that restore may have replaced something. A backup does not count if the services have
+// run since.
+func (p *Planner) undoOfInterruptedRestore(r data.Restore) (stored *state.Backup, hasReplaced bool) {
+	for _, pending := range cluster.PendingRestores(p.Cluster.Observed) {
+		isTakenOver := pending.ID == r.ID || slices.Contains(r.SupersededRestoreIDs, pending.ID)
+		if !isTakenOver || len(pending.Again) > 0 {
+			continue
+		}
+		id := pending.ID
+		if pending.Rollback != nil {
+			id = pending.Rollback.ID
+		}
+		isPastUndo := id != pending.ID || slices.ContainsFunc(pending.Sources, func(source string) bool {
+			was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, pending.ID, source)
+			return was != nil && (was.Phase == state.RestoreSwapping || was.Phase == state.RestoreDone)
+		})
+		hasReplaced = hasReplaced || isPastUndo
+		b := state.NewestUndo(p.Cluster.Observed.Repositories, id)
+		isOfEarlierRelease := b != nil && b.Undoes == "" // It was made before the stop.
+		if b != nil && (isPastUndo || isOfEarlierRelease || !b.UploadedAt.Before(pending.WithheldAt)) {
+			stored = b
+		}
+	}
+	return stored, hasReplaced
+}
+
+// newUndoBackup returns the backup that undoes r, or the reason why it can't be made.
+func (p *Planner) newUndoBackup(r data.Restore) (_ *undoBackup, whyNone string) {
+	u := &undoBackup{Undo: document.Undo{ID: r.ID}}
+	rollback := p.Plan.Rollback
+	if rollback != nil {
+		u.ID = rollback.ID
+	}
+	needs := p.Cluster.DueBackups.Needs(p.In.Now, func(string) bool { return true })
+	isRestoredBlock := func(n *cluster.Need) bool { return n.Block.Name == r.From.Backup.Backup }
+	for _, n := range slices.Concat(lists.Filter(needs, isRestoredBlock), needs) {
+		sources := p.chooseUndoSources(u, r, n)
+		holdsSpecs := rollback != nil && (isRestoredBlock(n) || n.Block.Applications != nil)
+		if len(sources) > 0 || holdsSpecs {
+			n.ConvertToQuickBackup(undoScope(rollback, u.Undo))
+			n.Sources, n.Reason, u.need = sources, "it undoes the "+restoreNoun(r), n
+			break
+		}
+	}
+	switch {
+	case u.need == nil && rollback != nil:
+		return nil, "no backup block covers the applications"
+	case u.need == nil:
+		return nil, "no backup block can read " + words.Few(u.unsaved, selection.MaxPartsInMessage)
+	}
+	if why := p.whyUndoCannotBeStored(u); why != "" {
+		return nil, why
+	}
+	return u, ""
+}
+
+// undoScope returns the value of only in an undo's manifest: the applications of a rollback, or else the replaced parts.
+func undoScope(rollback *document.Rollback, u document.Undo) []string {
+	if rollback != nil {
+		return state.ApplicationIDs(rollback.Applications)
+	}
+	return cmdline.Restore{}.WithStoredParts(u.Parts).Only
+}
+
+// whyUndoCannotBeStored chooses the manager whose state u copies. It returns why u can't be stored, or "".
+func (p *Planner) whyUndoCannotBeStored(u *undoBackup) string {
+	n := u.need
+	repository := fmt.Sprintf("repository %q", n.Block.Repository)
+	switch {
+	case n.Repo == nil:
+		return repository + " can't be used"
+	case p.unmetIfCannotSign(n) != nil:
+		return "it can't be signed for " + repository
+	case n.Repo.Room != nil && n.Repo.Room.FreeBytes < state.MinFreeRepositoryBytes:
+		return repository + " is full"
+	}
+	var unmet *cluster.Unmet
+	if u.manager, unmet = p.choose(n); unmet != nil {
+		return "no manager's state can be copied (" + unmet.Code + ")"
+	}
+	if cluster.NeedsUnlockKey(p.Cluster.Observed, u.manager.voter.Node) &&
+		!cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
+		return "the swarm's unlock key is not known"
+	}
+	return ""
+}
+
+// chooseUndoSources returns the sources of a block that the undo of r holds, prepared for reading while their users are
+// stopped. It sets the parts of u, and lists the replaced sources that the block can't save.
+func (p *Planner) chooseUndoSources(u *undoBackup, r data.Restore, n *cluster.Need) (sources []*cluster.Source) {
+	readable := lists.Filter(lists.Map(n.Sources, withoutOwnStop), func(s *cluster.Source) bool {
+		// A pending restore is the obstacle of its own sources, and r takes its place.
+		return p.Cluster.Sources.ReadObstacle(s).Code == "" || cluster.IsRestorePending(p.Cluster.Observed, s.ID())
+	})
+	var parts []string
+	u.unsaved = nil
+	for _, d := range r.ReplacedSources() {
+		holder, part := sourceHolding(d, readable)
+		if holder == nil {
+			u.unsaved = append(u.unsaved, d.BackupRecord.ID())
+			continue
+		}
+		sources, parts = lists.AppendIfAbsent(sources, holder), lists.AppendIfAbsent(parts, part)
+		away := p.Cluster.Homes.OnlyMisplacedNode(holder.ID())
+		for _, s := range readable {
+			isOverwritten := s.Node == holder.Node && s.Path != "" && d.OverwritesDirectory(s.Path)
+			if isOverwritten && s != holder {
+				sources, parts = lists.AppendIfAbsent(sources, s), lists.AppendIfAbsent(parts, s.ID())
+			}
+			if away != nil && s.ID() == holder.ID()+"@"+away.Declared.Name {
+				sources = lists.AppendIfAbsent(sources, s) // The service has written to this copy.
+			}
+		}
+	}
+	u.Parts = selection.OnlyAndExcludeFlags(parts, nil)
+	if rollback := p.Plan.Rollback; rollback != nil {
+		u.Parts = rollback.UndoParts
+		sources = lists.AppendIfAbsent(sources, p.otherSourcesOfRollback(r, *n, readable)...)
+	}
+	for _, s := range sources {
+		s.IsOptional = s.Image != nil
+	}
+	return sources
+}
+
+// otherSourcesOfRollback returns those of the readable sources that belong to the rolled-back applications. It omits the
+// dump of a server whose files are among them, because that could only be made before the stop.
+func (p *Planner) otherSourcesOfRollback(r data.Restore, n cluster.Need, readable []*cluster.Source) []*cluster.Source {
+	own := lists.Map(sourcesOfApplications(n, state.ApplicationIDs(p.Plan.Rollback.Applications)), (*cluster.Source).ID)
+	excluded := cmdline.Restore{}.WithStoredParts(p.Plan.Rollback.UndoParts).Exclude
+	sources := lists.Filter(readable, func(s *cluster.Source) bool {
+		return slices.Contains(own, s.ID()) && !state.AnyPatternMatchesID(excluded, s.ID())
+	})
+	return lists.Filter(sources, func(dump *cluster.Source) bool {
+		if dump.Dump == nil || !slices.Contains(r.StoppedServices(), dump.Dump.Service) {
+			return true
+		}
+		return !slices.ContainsFunc(sources, func(s *cluster.Source) bool {
+			return s.Dump == nil && slices.ContainsFunc(s.Databases, func(db state.Database) bool {
+				return db.Name == dump.Dump.Service
+			})
+		})
+	})
+}
+
+// withoutOwnStop returns a copy of a source without the stops and commands that make it consistent in other backups.
+func withoutOwnStop(s *cluster.Source) *cluster.Source {
+	own := *s
+	if own.BeforeCommand != nil || own.AfterCommand != nil || len(own.Quiesce) > 0 {
+		own.BeforeCommand, own.AfterCommand, own.Quiesce = nil, nil, nil
+		if own.Dump == nil {
+			own.Consistency = state.DataQuiesced
+		}
+	}
+	return &own
+}
+
+// sourceHolding returns the source that holds the current data at the destination of d, and the value of -only that
+// selects that data. It returns nil if there is none.
+func sourceHolding(d data.RestoredSource, sources []*cluster.Source) (holder *cluster.Source, part string) {
+	to := d.Destination
+	outer := ""
+	if inside := d.BackupRecord.Inside; inside != nil {
+		outer = inside.OuterID()
+	}
+	for _, s := range sources {
+		isAtPlace := s.Dump == nil && s.Kind == to.Kind && cmp.Or(s.Volume, s.Path) == cmp.Or(to.Volume, to.Path)
+		switch isOnNode := s.Node == to.Node || s.IsShared; {
+		case d.IsDump():
+			if s.Dump != nil && s.ID() == to.ID() {
+				return s, s.ID()
+			}
+		case isAtPlace && isOnNode, s.IsAnonymous && to.ReplacedAnonymousVolume != nil && s.ID() == d.BackupRecord.ID():
+			return s, s.ID()
+		case isOnNode && s.ID() == outer:
+			holder, part = s, d.BackupRecord.ID()
+		case isOnNode && holder == nil && s.Kind == schema.DataDirectory && to.Path != "" && state.IsPathWithin(to.Path, s.Path):
+			holder, part = s, schema.DataDirectory+"."+state.DiscoveredSourceName(to.Path, "")
+		}
+	}
+	return holder, part
+}
+
+func (p *Planner) addUndoReadStep(u *undoBackup, sources []*cluster.Source) {
+	if len(sources) == 0 {
+		return
+	}
+	n := *u.need
+	n.Sources = sources
+	p.Data.BackupSteps(&n, u.manager.voter.Node)
+	s := &p.Plan.Steps[len(p.Plan.Steps)-1]
+	s.Reason += fmt.Sprintf(" The backup is kept for %s, and is restored only by its ID.", words.Span(retention.QuickKept))
+}
+
+// warnOfIncompleteUndo warns of the replaced sources that u lacks, and of the dumps that it makes before the stop.
+func (p *Planner) warnOfIncompleteUndo(u *undoBackup, earlyDumps []*cluster.Source) {
+	if len(u.unsaved) > 0 {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
+			Text: fmt.Sprintf("The undo does not bring back %s, which backup %q can't read.",
+				words.Few(u.unsaved, selection.MaxPartsInMessage), u.need.Block.Name),
+			Remedy: "Replaced data is still moved aside. To list it afterwards: requeen status -all"})
+	}
+	if len(earlyDumps) > 0 {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
+			Text: "The undo lacks the last writes to " + words.Some(lists.Map(earlyDumps, (*cluster.Source).ID)) +
+				", because a dump needs its server, and so is made before the stop.",
+			Remedy: "To avoid such writes, stop the clients first."})
+	}
+}
