@@ -9,14 +9,17 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // Planner adds the steps on PostgreSQL's WAL to a draft plan.
@@ -116,6 +119,21 @@ func (p Planner) addStep(s server, kind document.Kind, work *document.WALWork, r
 	})
 }
 
+// remedyForAbsentServer returns what to do about a database that is not deployed.
+func (p Planner) remedyForAbsentServer(database string) string {
+	source := restorepoint.Source{CopyIn: func(b *state.Backup) *state.BackupData {
+		return lists.FindPointer(b.Data, func(d *state.BackupData) bool { return slices.Contains(p.DatabasesIn(b.ID, *d), database) })
+	}}
+	isWhole := func(b *state.Backup) bool { return !b.IsPartial() }
+	point := p.Cluster.History.Choose(restorepoint.Of(source, restorepoint.Recovery).In(isWhole))
+	if point.Backup == nil {
+		return "Deploy it, or remove it from the point_in_time block."
+	}
+	return "If it was removed on purpose, remove it from the point_in_time block. Otherwise restore it, " +
+		"because a new deployment may start empty: " +
+		p.OfferLostData(cmdline.PlanRestore(point.Backup.ID, selection.SelectAllMissingParts), point.Copy.ID())
+}
+
 // fitServer returns the only server of a database if its WAL can be stored. Otherwise it adds an unmet goal, unless the
 // database is only stopped or out of sight.
 func (p Planner) fitServer(n *cluster.Need, database string) (_ server, isFit bool) {
@@ -134,12 +152,8 @@ func (p Planner) fitServer(n *cluster.Need, database string) (_ server, isFit bo
 		return server{}, false
 	case len(servers) == 0:
 		known := lists.Map(p.servers(), func(s server) string { return s.name })
-		remedy := "Deploy it, or remove it from the point_in_time block."
-		if p.archiveOf(database).Newest() != nil {
-			remedy = "If it was removed on purpose, remove it from the point_in_time block. Otherwise restore it, " +
-				"because a new deployment may start empty. To see how: requeen status"
-		}
-		return refuse("", "no PostgreSQL server runs under that name", words.DidYouMean(database, known, remedy))
+		remedy := words.DidYouMean(database, known, p.remedyForAbsentServer(database))
+		return refuse("", "no PostgreSQL server runs under that name", remedy)
 	case len(servers) > 1:
 		return refuse("", fmt.Sprintf("%d PostgreSQL servers run under that name", len(servers)),
 			"Run the primary as a service of its own, and name that one.")
