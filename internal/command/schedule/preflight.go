@@ -173,7 +173,7 @@ func (s *Runner) repositoryProblem(b *schema.Backup, label, givenDir string, err
 func sftpKeySetupRemedy(s *schema.Schedule, address, givenDir string) string {
 	server := "USER@SERVER"
 	if u, err := url.Parse(address); err == nil {
-		server = strings.TrimPrefix(u.User.Username()+"@"+u.Hostname(), "@")
+		server = words.Argument(strings.TrimPrefix(u.User.Username()+"@"+u.Hostname(), "@"))
 		if u.Port() != "" {
 			server = "-p " + u.Port() + " " + server
 		}
