@@ -84,6 +84,7 @@ var guarantees = map[string][]func(*trial){
 	"damaged":    {(*trial).damageIsRemembered},
 	"recovered":  {(*trial).recoveryTakesTheFurthestIntactPoint},
 	"consistent": {(*trial).planNamesDifferentTimes},
+	"undone":     {(*trial).restoreIsUndone},
 	"final":      {(*trial).restoreOutlastsTheSwarm},
 }
 
@@ -282,6 +283,11 @@ func (c *trial) planNamesDifferentTimes() {
 		c.play(copyBoth, "expect output the copy of site is restored from different times")
 	}
 	c.play(loseAllHosts, "save-plan", "expect output The data of site is restored from different times", "expect output RQ496")
+}
+
+func (c *trial) restoreIsUndone() {
+	c.play(c.setUp, c.store)
+	c.play("restore-and-undo "+c.older+" shop", loseAllHosts, "save-plan", c.loadsImage(true))
 }
 
 // restoreOutlastsTheSwarm loses all hosts before anything is stored after the restore.
