@@ -8,6 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
@@ -61,8 +63,8 @@ func (p *page) applicationPage(name, id string) string {
 		p.writeMarkup(`<p class="note">No readable backup contains this application.</p>`)
 		return p.end()
 	}
-	b := cmp.Or(lists.Find(backups, func(b *state.Backup) bool { return b.ID == id }),
-		lists.Find(backups, func(b *state.Backup) bool { return backupCaveat(a, b) == "" }), backups[0])
+	id = cmp.Or(id, p.bestBackupID(a, backups))
+	b := cmp.Or(lists.Find(backups, func(b *state.Backup) bool { return b.ID == id }), backups[0])
 	p.writeMarkup(`<div class="forms"><form action="application"><input type="hidden" name="name" value="{}">`+
 		`<label>Time <select name="backup">`, name)
 	for _, o := range backups {
@@ -83,6 +85,28 @@ func (p *page) applicationPage(name, id string) string {
 		p.writeSourceCard(b, d)
 	}
 	return p.end()
+}
+
+// bestBackupID returns the ID of the backup with the best copies of an application, or "" if no backup is usable. backups
+// are those that hold anything of it, newest first.
+func (p *page) bestBackupID(a verdict.Application, backups []*state.Backup) string {
+	chooser := cluster.ChooserWithoutHosts(p.Config, p.Repositories, p.Now)
+	chooser.Backups = chooser.Backups.AcceptingPartialBackups()
+	// Another application's partial backup may hold an image that both use.
+	q := restorepoint.Query{Purpose: restorepoint.UndoLoss}.In(func(b *state.Backup) bool {
+		isListed := slices.ContainsFunc(backups, func(o *state.Backup) bool { return o.ID == b.ID })
+		return isListed && (state.IncludesApplication(b.Only, a.Name) || b.Holds(a.Name))
+	})
+	newest := chooser.Choose(q).Backup
+	if newest == nil {
+		return ""
+	}
+	for _, d := range sourcesOfApplication(a, newest) {
+		if d.Kind != state.DataImage && !d.IsLeftBehind {
+			q.Sources = append(q.Sources, restorepoint.Like(d))
+		}
+	}
+	return cmp.Or(chooser.Choose(q).Backup, newest).ID
 }
 
 // backupCaveat returns a remark in parentheses if a backup is not a good choice for an application, or "".
