@@ -28,6 +28,7 @@ func (r *runner) report(ctx context.Context, err error) Result {
 		r.Emit(ports.Event{Type: ports.RunDone, Digest: r.Request.Digest, Text: text, Routine: routine, LeftOut: r.Result.LeftOut})
 	}
 	r.Result.HasBegunStep = r.Journal.EverActed
+	r.Result.RestoredSteps = r.finishedStepsOf(document.RestoreVolume, document.RestoreFiles)
 	r.Result.LacksData = r.restores.HasFoundMissingData() || len(r.restores.FailedApplications()) > 0
 	r.Result.IsRolledBack = r.Plan.Rollback != nil && (err == nil || r.restores.IsHalfRolledBack())
 	if r.Result.IsRolledBack || r.hasReplacedAnything() {

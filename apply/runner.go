@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/requeen/requeen/apply/internal/backup"
 	"github.com/requeen/requeen/apply/internal/maintenance"
@@ -179,9 +180,17 @@ func (r *runner) recordRestored(ctx context.Context, next document.Step) {
 	if !endsRestore || !canRecord || len(r.restores.FailedApplications()) > 0 {
 		return
 	}
-	r.Request.RecordRestored(ctx, r.LatestObservation, lists.Filter(r.Plan.Steps, func(s document.Step) bool {
-		return s.Kind == document.RestoreVolume && r.Journal.Done(s.ID) && r.onFailure.omissionReason(s) == ""
-	}))
+	r.Request.RecordRestored(ctx, r.LatestObservation, r.finishedStepsOf(document.RestoreVolume))
+}
+
+// finishedStepsOf returns the steps of some kinds that have done their work.
+func (r *runner) finishedStepsOf(kinds ...document.Kind) []document.Step {
+	return lists.Filter(r.Plan.Steps, func(s document.Step) bool {
+		if !slices.Contains(kinds, s.Kind) || !r.Journal.Done(s.ID) {
+			return false
+		}
+		return !r.Journal.Outcomes[s.ID].LeftOut && r.onFailure.omissionReason(s) == ""
+	})
 }
 
 // finish fails a run that has continued after a failure. Any other is journalled as finished, and fails only for

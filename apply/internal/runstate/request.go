@@ -123,6 +123,8 @@ type Result struct {
 	HasBegunStep bool
 	// LacksData is set if the wait for the services found that some data was not restored.
 	LacksData bool
+	// RestoredSteps are the steps that have restored a source, or files in one, in this attempt or an earlier one.
+	RestoredSteps []document.Step
 	// IsRolledBack is set if a rollback has changed something that can be undone.
 	IsRolledBack bool
 	// Undo is the restore that brings back what the run has replaced, or nil.

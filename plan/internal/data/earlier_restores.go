@@ -28,7 +28,9 @@ func (p *Planner) restoreToRepeat(backup string, held state.BackupData) *state.R
 		return nil
 	}
 	n := chooser.RestoreSince(b, held.ID())
-	if n == nil || n.From != backup || n.Doubt != "" || n.HasReplayedAll || chooser.PointOf(b, held, true).LeadsPast(n) {
+	// A restore of only a part of the source may have left the database alone.
+	isRepeatable := n != nil && n.From == backup && n.IsComplete && n.Doubt == ""
+	if !isRepeatable || n.HasReplayedAll || chooser.PointOf(b, held, true).LeadsPast(n) {
 		return nil
 	}
 	return n

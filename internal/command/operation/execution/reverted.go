@@ -43,14 +43,18 @@ func (e *Executor) RecordRestoresRecoveryWouldUndo(ctx context.Context, run Run)
 			return b.Holds(part.ID) && b.TakenAt.After(p.PlannedAt)
 		})
 	}
-	parts := lists.Filter(document.RevertedBy(p, cluster.Join(e.ws.Config(), run.Known.Latest), e.ws.Now()), isNotBackedUp)
-	run.PartsRestoredFromOlderBackup = lists.Map(parts, func(part state.RevertedPart) string { return part.ID })
-	if !run.LacksData {
+	done := *p
+	if run.LacksData {
+		done.Steps = run.RestoredSteps
+	} else {
 		run.PartsRestoredFromLatest = p.CompletelyRestored()
-		a.noteRestores(ctx, run.Known.Latest, p, parts)
-	} else { // Which parts were replaced completely is not known.
-		a.noteRestores(ctx, run.Known.Latest, &document.Plan{PlannedAt: p.PlannedAt}, parts)
 	}
+	parts := lists.Filter(document.RevertedBy(&done, cluster.Join(e.ws.Config(), run.Known.Latest), e.ws.Now()), isNotBackedUp)
+	run.PartsRestoredFromOlderBackup = lists.Map(parts, func(part state.RevertedPart) string { return part.ID })
+	if run.LacksData {
+		done.Rollback = nil // No application is known to be rolled back completely.
+	}
+	a.noteRestores(ctx, run.Known.Latest, &done, parts)
 	if len(parts) == 0 {
 		return run
 	}
