@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -45,14 +46,14 @@ func IsWhole(b state.Backup) bool { return b.Problem == nil && !b.StoredDamaged(
 // no damaged or suspect backup: a check that succeeds on an older one would hide that.
 func (o Catalog) FindBackup(ctx context.Context, id string) (*repository.Repository, state.Backup, error) {
 	copies, err := o.Find(ctx, id, true, AnyBackup)
-	return o.BestCopy(copies, err, func(state.Backup) bool { return true })
+	return o.BestCopy(copies[:min(1, len(copies))], err)
 }
 
 // FindWhole finds a backup to read, and a whole copy of it where there is one. It is the newest that the first want accepts,
 // else the second, and so on.
 func (o Catalog) FindWhole(ctx context.Context, id string, wants ...lineage.BackupPredicate) (*repository.Repository, state.Backup, error) {
 	copies, err := o.Find(ctx, id, false, wants...)
-	return o.BestCopy(copies, err, IsWhole)
+	return o.BestCopy(copies, err)
 }
 
 // FindSource finds a backup to read one source from, which may be partial. held returns the source's ID in a backup, or
@@ -73,14 +74,21 @@ func (o Catalog) FindSource(ctx context.Context, id, name string, held func(*sta
 		queries = append(queries, q)
 	}
 	copies, err := o.find(ctx, id, false, queries)
-	return o.BestCopy(copies, err, IsWhole)
+	return o.BestCopy(copies, err)
 }
 
-func (o Catalog) BestCopy(copies []lineage.Candidate, err error, isGood func(state.Backup) bool) (*repository.Repository, state.Backup, error) {
+// BestCopy returns the first of a backup's copies with the least known damage, or err.
+func (o Catalog) BestCopy(copies []lineage.Candidate, err error) (*repository.Repository, state.Backup, error) {
 	if err != nil {
 		return nil, state.Backup{}, err
 	}
-	c := copies[max(0, slices.IndexFunc(copies, func(c lineage.Candidate) bool { return isGood(*c.Backup) }))]
+	damage := func(c lineage.Candidate) int {
+		if !IsWhole(*c.Backup) {
+			return math.MaxInt
+		}
+		return len(c.Backup.DamagedSources())
+	}
+	c := slices.MinFunc(copies, func(a, b lineage.Candidate) int { return cmp.Compare(damage(a), damage(b)) })
 	return o.RepositoriesByName[c.Repository], *c.Backup, nil
 }
 

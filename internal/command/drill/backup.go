@@ -42,7 +42,7 @@ func (s *Driller) DrillBackup(ctx context.Context, id string, o Options) error {
 		return s.drillApplications(ctx, open, id, o)
 	}
 	copies, err := open.Find(ctx, id, true, catalog.AnyBackup)
-	repo, b, err := open.BestCopy(copies, err, catalog.IsWhole)
+	repo, b, err := open.BestCopy(copies, err)
 	if err != nil {
 		return err
 	}

@@ -65,7 +65,7 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 		return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found })
 	}
 	copies, err := open.Find(ctx, id, true, hasApplications, catalog.AnyBackup)
-	repo, b, err := open.BestCopy(copies, err, catalog.IsWhole)
+	repo, b, err := open.BestCopy(copies, err)
 	if err != nil {
 		return err
 	}

@@ -26,19 +26,25 @@ func (w *World) newestBackupOf(p dataLocation, nodeID string) *cluster.BackupCop
 }
 
 // backupToRestore returns the backup from which to restore the data that the home node had in p, or nil if there is
-// none. If that node is lost, the last good backup is preferred to a newer suspect one, as with -restore=latest.
+// none. If that node is lost, the last good backup is preferred to a newer suspect one, as with -restore=latest. An
+// intact copy is preferred to a damaged one.
 func (w *World) backupToRestore(p dataLocation, home *Node) *cluster.BackupCopy {
 	readOn := home.ID
 	if strings.HasPrefix(readOn, emptiedHomePlaceholderPrefix) {
 		readOn = ""
 	}
 	newest := cmp.Or(w.newestBackupOf(p, readOn), w.backupMadeOnPreviousHome(p, home))
-	if newest == nil || !home.wasLostBeforeChanges || !newest.Data.IsSuspect() {
-		return newest
+	if newest == nil {
+		return nil
 	}
 	isSameSource := func(d *state.BackupData) bool { return !d.IsLeftBehind && d.ID() == newest.Data.ID() }
-	if good := w.cluster.History.BestCopy(p.sourceID(), restorepoint.UndoLoss, isSameSource); !good.Data.IsSuspect() {
-		return good
+	if home.wasLostBeforeChanges && newest.Data.IsSuspect() {
+		if good := w.cluster.History.BestCopy(p.sourceID(), restorepoint.UndoLoss, isSameSource); !good.Data.IsSuspect() {
+			return good
+		}
+	}
+	if newest.Backup.IsDamaged(newest.Data.ID()) {
+		return w.cluster.History.BestCopy(p.sourceID(), restorepoint.Recovery, isSameSource)
 	}
 	return newest
 }
