@@ -1,6 +1,7 @@
 package restorepoint
 
 import (
+	"path"
 	"slices"
 	"time"
 
@@ -96,9 +97,14 @@ func (p Point) replaysPast(skip *Skip) bool {
 	if !own.covers(newer) {
 		return false
 	}
-	skip.Cause = Replayed
-	if skip.Copy != nil && own.route.IsRestoredAfter(newer.copiedAt) && own.Until.After(newer.end()) {
+	fillsSource := func(db state.Database) bool { return path.Clean(db.Directory) == "." }
+	switch {
+	case skip.Copy != nil && own.route.IsRestoredAfter(newer.copiedAt) && own.Until.After(newer.end()):
 		skip.Cause, skip.Until = Undone, newer.Until
+	case slices.ContainsFunc(p.Copy.PostgreSQLPrimaries(), fillsSource): // Other files are not replayed.
+		skip.Cause = Replayed
+	default:
+		return false
 	}
 	return true
 }

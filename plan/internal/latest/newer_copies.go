@@ -173,7 +173,7 @@ func (p *Finder) noteOlderBaseBackup(c restoredCopy, skips []restorepoint.Skip) 
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
 			Text: fmt.Sprintf("%s comes from backup %s and its WAL, which has all commits of the newer backup %s (%s).",
 				c.part, c.backup.ID, replayed.Backup.ID, words.Time(replayed.Backup.TakenAt)),
-			Remedy: "If it has other files than the database's, check them afterwards, since they are not replayed."})
+			Remedy: "To use the newer backup without the later commits, name its ID."})
 	}
 }
 

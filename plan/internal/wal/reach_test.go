@@ -30,6 +30,19 @@ func TestRecoveryTakesTheCopyThatReachesFurthest(t *testing.T) {
 	}
 }
 
+func TestOlderFilesBesideTheDatabaseNeedApproval(t *testing.T) {
+	g := plantest.AllWiped("recovery", "")
+	storeHistory(g.State)
+	for _, b := range g.State.Repositories[0].Backups {
+		b.Data[0].Databases[0].Directory = "./pgdata"
+	}
+	g.State.Repositories[0].Backups[0].Data[0].Databases[0].WAL = nil
+	p := planWithBlock(t, g)
+	if _, base := onlyReplay(p); base != plantest.Aged(29*time.Hour).ID || !plantest.Warns(p, diag.OlderCopyUsed, "volume.pg") {
+		t.Errorf("the base backup is %q:\n%s", base, plantest.AllWords(p))
+	}
+}
+
 func TestOnlyTheDatabaseGoesBackToAnOlderBase(t *testing.T) {
 	g := plantest.AllWiped("recovery", "")
 	storeHistory(g.State)
