@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/selection"
@@ -352,11 +353,17 @@ func (p *Planner) describeWritesInNoBackup(source string) string {
 }
 
 // restoreArgumentFor returns the value of -restore for postponed sources: that of the given backup if it has good copies
-// of them, and otherwise "latest".
+// of them, and otherwise "latest". If no backup of all applications has newer ones, a later partial backup counts too.
 func (p *Planner) restoreArgumentFor(backupID string, ids []string) string {
 	b := p.backupByID(backupID)
 	if b == nil || slices.ContainsFunc(ids, func(id string) bool { return !b.Holds(id) || !b.Grade(id).IsTrusted() }) {
 		return "latest"
+	}
+	q := restorepoint.Query{Sources: lists.Map(ids, restorepoint.ByID), Purpose: restorepoint.UndoLoss}
+	q = q.OnlyFit().In(p.finder.IsBeforeTimeLimit)
+	isWhole := func(o *state.Backup) bool { return !o.IsPartial() }
+	if whole := p.finder.Choose(q.In(isWhole)).Backup; whole != nil && whole.ID == backupID {
+		backupID = cmp.Or(p.finder.Choose(q).Backup, whole).ID
 	}
 	return p.Cluster.History.RestoreArgumentForLostData(backupID, ids...)
 }
