@@ -40,8 +40,9 @@ func TestData(t *testing.T) {
 	s.does("apply", "-digest", p.Digest, "data.plan")
 	s.databaseRuns()
 	s.hasBack(before, after, digest)
-	s.killedInRestore(drawVariant(t, 1, 2, 3, 4, 5, 6), true, before, after, digest)
-	s.killedInRestore(drawVariant(t, 4, 5, 6, 1, 2, 3), false, before, after, digest)
+	s.killedInRestore("quiesce", drawVariant(t, 1, 2, 3, 4, 5, 6), drawVariant(t, true, false), before, after, digest)
+	s.killedInRestore("restore-volume", drawVariant(t, 1, 2, 3), true, before, after, digest)
+	s.killedInRestore("restore-volume", drawVariant(t, 2, 3, 1), false, before, after, digest)
 	if r := s.run("status", "-all"); !strings.Contains(strings.Join(strings.Fields(r.stdout), ""), "requeen-") {
 		t.Errorf("status lists nothing that was set aside:\n%s", r.stdout)
 	}

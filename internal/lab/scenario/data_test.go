@@ -170,11 +170,17 @@ func (s *swarm) killedWhileQuiet(write int, meanwhile func()) {
 }
 
 // killedInRestore kills apply after a journal write of a restore of data into the
-// living swarm, and goes on from the journal, or without it by new plans.
-func (s *swarm) killedInRestore(write int, journal bool, before, after int, digest string) {
+// living swarm, and goes on from the journal, or without it by new plans. The writes count from the
+// first step of a kind.
+func (s *swarm) killedInRestore(from string, write int, journal bool, before, after int, digest string) {
 	s.t.Helper()
 	p := s.planFile("data.plan", "-restore=latest", "-only=volume.app")
-	r := s.runWith([]string{fmt.Sprintf("%s=%d", killVariable, write)}, "apply", "-digest", p.Digest, "data.plan")
+	step := 1
+	for p.Steps[step-1].Kind != from {
+		step++
+	}
+	kill := fmt.Sprintf("%s=%d,step=%d", killVariable, write, step)
+	r := s.runWith([]string{kill}, "apply", "-digest", p.Digest, "data.plan")
 	if r.status != -1 {
 		s.t.Fatalf("apply was not killed after write %d: exit %d", write, r.status)
 	}

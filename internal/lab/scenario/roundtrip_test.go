@@ -241,7 +241,7 @@ func (s *roundTrip) types(lines string) {
 // finishes types the required commands of a run's last lines.
 func (s *roundTrip) finishes(r result) {
 	s.t.Helper()
-	lines, _, _ := strings.Cut(r.stdout, "To undo the rollback:")
+	lines, _, _ := strings.Cut(r.stdout, "To undo the ")
 	_, tasks, _ := strings.Cut(lines, "Left to do")
 	s.types(tasks)
 }

@@ -16,11 +16,12 @@ import (
 // none of this. There
 //
 //   - RQ_TESTONLY_KILL_AFTER_JOURNAL_WRITE=N makes the process kill itself with
-//     SIGKILL right after its Nth journal write is on the disk;
+//     SIGKILL right after its Nth journal write is on the disk. With "N,step=S" it counts from the first write of that step;
 //   - RQ_TESTONLY_PAUSE_AFTER_JOURNAL_WRITE=N:FILE makes it write FILE there, and
 //     go on once somebody has removed it. With "step=N" for N it does so after the first write of that step, its intent.
 func init() {
-	killAt, _ := strconv.Atoi(os.Getenv("RQ_TESTONLY_KILL_AFTER_JOURNAL_WRITE"))
+	count, killStep, _ := strings.Cut(os.Getenv("RQ_TESTONLY_KILL_AFTER_JOURNAL_WRITE"), ",step=")
+	killAt, _ := strconv.Atoi(count)
 	at, file, _ := strings.Cut(os.Getenv("RQ_TESTONLY_PAUSE_AFTER_JOURNAL_WRITE"), ":")
 	pauseAt, _ := strconv.Atoi(at)
 	if killAt == 0 && at == "" {
@@ -32,10 +33,11 @@ func init() {
 			return err
 		}
 		writes++
-		if step, isStep := strings.CutPrefix(at, "step="); isStep && pauseAt == 0 {
-			if text, _ := os.ReadFile(f.Name()); strings.Contains(string(text), `"step":`+step+",") {
-				pauseAt = writes
-			}
+		if step, isStep := strings.CutPrefix(at, "step="); isStep && pauseAt == 0 && hasStep(f, step) {
+			pauseAt = writes
+		}
+		if killStep != "" && !hasStep(f, killStep) {
+			killAt++
 		}
 		switch writes {
 		case killAt:
@@ -48,6 +50,11 @@ func init() {
 		}
 		return nil
 	}
+}
+
+func hasStep(journal *os.File, step string) bool {
+	text, _ := os.ReadFile(journal.Name())
+	return strings.Contains(string(text), `"step":`+step+",")
 }
 
 func pause(file string) {
