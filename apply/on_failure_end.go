@@ -61,7 +61,7 @@ func (f *failurePolicy) restartStoppedAndDescribe(ctx context.Context, err error
 	if mayAct && !f.hasReplacedAnything() {
 		f.backups.DiscardUndo(ctx)
 	}
-	restoreReport, restoreRemedy := f.restores.RestartUnchangedApplications(ctx, mayAct)
+	restoreReport, restoreRemedy := f.restores.RestartUnchangedApplications(ctx, mayAct, f.backups.DiscardUndo)
 	report = strings.TrimSpace(report + " " + restoreReport)
 	report = strings.TrimSpace(report + " " + f.maintenance.DescribeNode())
 	if mayAct {

@@ -76,7 +76,7 @@ func (r *runner) canBeGivenUp() bool {
 // run is the course of a run. The first phase that fails ends it.
 func (r *runner) run(ctx context.Context) error {
 	defer r.restores.StopTransfers()
-	err := inOrder(ctx, r.check, r.lock, r.confirm, r.recordOmissions, r.ready, r.runSteps, r.finish)
+	err := inOrder(ctx, r.check, r.renewUndo, r.lock, r.confirm, r.recordOmissions, r.ready, r.runSteps, r.finish)
 	r.forgetFetchedInVain(ctx, err)
 	return err
 }

@@ -1,11 +1,14 @@
 package apply
 
 import (
+	"context"
 	"slices"
 
 	"github.com/requeen/requeen/apply/internal/restore"
+	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
@@ -15,6 +18,27 @@ import (
 func (r *stepRunners) hasReplacedAnything() bool {
 	_, hasReplaced := r.Progress.Replacing()
 	return hasReplaced || r.restores.IsHalfRolledBack()
+}
+
+// renewUndo makes a resumed run that has swapped nothing read the undo's data again. It precedes the locks, which depend
+// on the remaining steps.
+func (r *runner) renewUndo(ctx context.Context) error {
+	if !r.Result.Resumed || !r.Plan.MakesUndo() || !r.restores.HasSwappedNothing(ctx) {
+		return nil
+	}
+	return r.backups.ForgetUndoData()
+}
+
+// missingUndoSteps reports a rollback plan that promises a backup for which it has no steps. Earlier releases made that
+// backup before they began the run.
+func (r *runner) missingUndoSteps() []stale.Change {
+	rollback := r.Plan.Rollback
+	isOfEarlierRelease := rollback != nil && rollback.BackupBlock != "" && r.Plan.Undo == nil
+	if !isOfEarlierRelease || r.Journal.EverActed || r.backups.UndoBackup(rollback.ID) != nil {
+		return nil
+	}
+	return []stale.Change{runerr.Change(stale.EffectsChanged, "",
+		"An earlier release made this plan, so it lacks the steps of the backup that undoes the rollback")}
 }
 
 // undoCommand returns the restore that brings back what the run has replaced, or nil.

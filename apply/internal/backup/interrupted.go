@@ -86,6 +86,8 @@ func (r *Runner) reconcileBackup(ctx context.Context, q *progress.Sequence) erro
 	if err != nil {
 		return err
 	}
+	isOutdated := stored && r.isUndoWithUnreadData(q)
+	stored = stored && !isOutdated
 	st, onHost, err := t.interruptedBackupHostStatus(ctx)
 	switch {
 	case err != nil && t.isCancelledOrLockLost(ctx, err):
@@ -97,6 +99,8 @@ func (r *Runner) reconcileBackup(ctx context.Context, q *progress.Sequence) erro
 		return t.markBackupHostLost(err)
 	case stored:
 		q.OnHost = true
+	case isOutdated:
+		return t.discardAndResetBackup(ctx, "the stored backup may lack later writes")
 	case slices.ContainsFunc(q.Steps, func(s document.Step) bool { return r.Journal.Again[s.ID] }):
 		return t.discardAndResetBackup(ctx, "the earlier attempt could not be finished")
 	case !onHost && !r.Journal.Done(q.First().ID):
@@ -140,6 +144,11 @@ func (t *managerBackupTask) discardAndResetBackup(ctx context.Context, why strin
 	if err := t.removeRun(ctx); err != nil {
 		return err
 	}
+	return t.resetBackup()
+}
+
+// resetBackup forgets the backup's steps and its ID.
+func (t *managerBackupTask) resetBackup() error {
 	if err := t.Record(journal.Record{Type: journal.Restart}); err != nil {
 		return err
 	}

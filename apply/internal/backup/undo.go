@@ -37,10 +37,46 @@ func (r *Runner) UndoBackup(restoreID string) *state.Backup {
 	return state.NewestUndo(r.LatestObservation.Repositories, restoreID)
 }
 
+// begunUndo returns the steps of the undo's backup, or nil if none of them has begun.
+func (r *Runner) begunUndo() *progress.Sequence {
+	return lists.Find(r.Progress.Backups, func(q *progress.Sequence) bool {
+		return q.First().IsForUndo() && r.Progress.Begun(q)
+	})
+}
+
+// ForgetUndoData makes the run read the undo's data again, because somebody may have started the services between two
+// attempts. What was read before their stop stays while they are stopped, since a dump needs its server.
+func (r *Runner) ForgetUndoData() error {
+	q := r.begunUndo()
+	if q == nil {
+		return nil
+	}
+	stop := lists.Find(r.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Quiesce && s.RestoresData() })
+	outdated := lists.Filter(q.Data, func(d *progress.Sequence) bool {
+		return r.Progress.Begun(d) && (d.First().ID > stop.ID || !r.Journal.Intended(stop.ID))
+	})
+	for _, d := range outdated {
+		r.Note(d.First(), "Reading %s again for the undo, because the run was interrupted", sourcesOf(d.First()))
+		if !r.Progress.Open(q) {
+			return r.task(q.First()).resetBackup()
+		}
+		if err := r.dataTask(d.First()).Record(journal.Record{Type: journal.Restart}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isUndoWithUnreadData reports whether q is an undo of which some data is still to be read.
+func (r *Runner) isUndoWithUnreadData(q *progress.Sequence) bool {
+	isUnread := func(d *progress.Sequence) bool { return !r.Journal.Done(d.Reading()) }
+	return q.First().IsForUndo() && slices.ContainsFunc(q.Data, isUnread)
+}
+
 // DiscardUndo makes the next attempt begin the undo's backup anew, because the services are about to run again.
 func (r *Runner) DiscardUndo(ctx context.Context) {
-	q := lists.Find(r.Progress.Backups, func(q *progress.Sequence) bool { return q.First().IsForUndo() })
-	if q == nil || !r.Progress.Begun(q) {
+	q := r.begunUndo()
+	if q == nil {
 		return
 	}
 	t := r.task(q.First())

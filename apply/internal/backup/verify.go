@@ -267,15 +267,19 @@ func (t *managerBackupTask) storeFailed(ctx context.Context, err error) error {
 	}
 	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.RepositoryUnusable),
 		fmt.Sprintf("The backup could not be stored in repository %q", t.Step.Repository),
-		err.Error()+". "+t.copyStays(),
+		err.Error()+"."+t.copyStays(),
 		"Once this is fixed, run requeen apply again. It does not stop a manager a second time.", err)
 }
 
+// copyStays returns the sentence on the copy that could not be stored, with a leading space. An undo's copy is discarded.
 func (t *managerBackupTask) copyStays() string {
-	if t.Step.Live {
-		return "The copy stays on " + t.Step.Node + ", where a later apply finds it."
+	if t.Step.IsForUndo() {
+		return ""
 	}
-	return "The copy stays on " + t.Step.Node + ", where a later apply finds it and a new plan adopts it."
+	if t.Step.Live {
+		return " The copy stays on " + t.Step.Node + ", where a later apply finds it."
+	}
+	return " The copy stays on " + t.Step.Node + ", where a later apply finds it and a new plan adopts it."
 }
 
 // removeRun removes what the run left on its host.

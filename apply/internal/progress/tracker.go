@@ -240,7 +240,7 @@ func (t *Tracker) MakesRoom(name string) bool {
 // remove them: that needs no room there.
 func (t *Tracker) StoresNothing(name string) bool {
 	return !slices.ContainsFunc(t.plan.Steps, func(s document.Step) bool {
-		addsToRepository := s.Repository == name && s.Writes() && !isPrune(s)
+		addsToRepository := s.Repository == name && writesToRepository(s) && !isPrune(s)
 		return addsToRepository && !t.journal.Done(s.ID)
 	})
 }
@@ -248,9 +248,12 @@ func (t *Tracker) StoresNothing(name string) bool {
 // ReadsOnly tells whether all that is left to do in a repository is to read backups.
 func (t *Tracker) ReadsOnly(name string) bool {
 	return !slices.ContainsFunc(t.plan.Steps, func(s document.Step) bool {
-		return s.Repository == name && s.Writes() && !t.journal.Done(s.ID)
+		return s.Repository == name && writesToRepository(s) && !t.journal.Done(s.ID)
 	})
 }
+
+// writesToRepository reports whether a step changes its repository. A clean-up only removes files from a host.
+func writesToRepository(s document.Step) bool { return s.Writes() && s.Kind != document.CleanUp }
 
 // OldCopy tells whether a step is for what a backup left that was cut before a recovery.
 func (t *Tracker) OldCopy(s document.Step) bool {

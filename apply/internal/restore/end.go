@@ -38,8 +38,10 @@ func StepIDs(p *document.Plan, first int) (ids []int) {
 // RestartUnchangedApplications lets the services of a restore run again that the run does not bring to its
 // end, where their data are as they were: a failure is no reason for an application to stay
 // down. Where data were replaced or a place is empty they go on waiting, and the text says
-// why. remedy says how to continue then, and is "" otherwise.
-func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool) (text, remedy string) {
+// why. remedy says how to continue then, and is "" otherwise. It calls beforeRestart before anything runs again.
+func (r *Runner) RestartUnchangedApplications(
+	ctx context.Context, effects bool, beforeRestart func(context.Context),
+) (text, remedy string) {
 	const continueRemedy = "to continue: requeen apply"
 	var texts, pendingSources, approvals []string
 	for _, s := range r.Plan.Steps {
@@ -68,7 +70,7 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 			reasons = r.unlikeBefore(ctx, steps)
 		}
 		if len(reasons) == 0 {
-			err := r.giveUpRestore(ctx, steps)
+			err := r.giveUpRestore(ctx, steps, beforeRestart)
 			if err == nil {
 				texts = append(texts, "No data was changed. Running again as before: "+who+".")
 				continue
@@ -267,18 +269,42 @@ func (r *Runner) hasRolledBack(steps []document.Step) bool {
 	if r.Plan.Rollback == nil {
 		return false
 	}
-	return !r.Plan.Opened(r.Plan.Rollback.ID) || slices.ContainsFunc(steps, func(s document.Step) bool {
-		changes := s.Replaces() || s.Kind == document.Adapt || s.Kind == document.RestoreContainers || s.BringsObjects()
-		return changes && r.Journal.Effective(s.ID)
+	return !r.Plan.Opened(r.Plan.Rollback.ID) || slices.ContainsFunc(steps, r.mayHaveChangedApplication)
+}
+
+// mayHaveChangedApplication reports whether the journal shows that a step has begun to change an image, data or a spec.
+func (r *Runner) mayHaveChangedApplication(s document.Step) bool {
+	changes := s.Replaces() || s.Kind == document.Adapt || s.Kind == document.RestoreContainers || s.BringsObjects()
+	return changes && r.Journal.Effective(s.ID)
+}
+
+// HasSwappedNothing reports whether all that the plan replaces is still in place. It asks the hosts, because the journal
+// records a swap before it begins, and knows nothing of other machines' runs.
+func (r *Runner) HasSwappedNothing(ctx context.Context) bool {
+	isSwapOpen := false
+	for _, s := range lists.Filter(r.Plan.Steps, r.mayHaveChangedApplication) {
+		if s.Kind != document.RestoreVolume || s.DataRestore.Dump != nil || r.Journal.Done(s.ID) {
+			return false
+		}
+		isSwapOpen = true
+	}
+	return !slices.ContainsFunc(volumeSteps(r.Plan.Steps), func(s document.Step) bool {
+		place, err := r.observePlace(ctx, s)
+		if err != nil {
+			return isSwapOpen
+		}
+		isHalfMoved := r.Journal.Effective(s.ID) && !place.Filled && !place.WasEmpty
+		return place.Replaced || isHalfMoved
 	})
 }
 
 // giveUpRestore ends a restore that has replaced nothing. The next try begins it anew, with all its applications.
-func (r *Runner) giveUpRestore(ctx context.Context, steps []document.Step) error {
+func (r *Runner) giveUpRestore(ctx context.Context, steps []document.Step, beforeRestart func(context.Context)) error {
 	first := r.task(r.FailedApplications().StepWithoutFailedWorkloads(steps[0]))
 	if err := r.forgetUnpacked(ctx, steps); err != nil {
 		return err
 	}
+	beforeRestart(ctx)
 	if err := first.startStoppedContainers(ctx); err != nil {
 		return err
 	}

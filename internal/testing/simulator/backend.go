@@ -90,6 +90,8 @@ type Fault struct {
 	Lasts bool
 	// LosesReply lets the call take effect before it fails.
 	LosesReply bool
+	// IsDenied makes the call fail for lack of permission, and not with a lost connection.
+	IsDenied bool
 }
 
 // Matches reports whether a call counts.

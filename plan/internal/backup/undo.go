@@ -23,7 +23,7 @@ type undoBackup struct {
 	document.Undo
 	need    *cluster.Need // its Sources are those that the backup holds
 	manager choice
-	// unsaved lists the IDs of the replaced sources that the backup can't hold.
+	// unsaved lists the IDs of the replaced sources and applications that the backup lacks.
 	unsaved []string
 }
 
@@ -42,6 +42,7 @@ func (p *Planner) AddStopAndUndoSteps(r data.Restore, addStopSteps func()) {
 	}
 	p.Plan.Undo = &u.Undo
 	if u.need == nil { // An interrupted run has stored the backup.
+		p.warnOfUnsavedParts(u, "the interrupted restore has not backed up")
 		addStopSteps()
 		return
 	}
@@ -93,14 +94,19 @@ func (p *Planner) prepareUndo(r data.Restore) (_ *undoBackup, whyNone string) {
 	stored, hasReplaced := p.undoOfInterruptedRestore(r)
 	// No host records that a rollback has changed a spec or an image.
 	continuesRollback := stored != nil && rollback != nil && rollback.ID == stored.UndoneRestoreID()
+	isContinuation := r.Purpose == data.PurposeContinuation
+	// Files are read again, since somebody may have started their services meanwhile. A dump needs its stopped server.
+	hasFiles := stored != nil && slices.ContainsFunc(stored.Data, func(d state.BackupData) bool {
+		return d.Kind == schema.DataVolume || d.Kind == schema.DataDirectory
+	})
 	switch {
 	case stored != nil && stored.ID == r.From.Backup.ID: // r is that undo.
 		return nil, ""
-	case stored != nil && (hasReplaced || continuesRollback || r.Purpose == data.PurposeContinuation):
-		return storedUndo(stored, rollback), ""
+	case stored != nil && (hasReplaced || continuesRollback || isContinuation && !hasFiles):
+		return storedUndo(stored, r, rollback), ""
 	case p.In.SkipBackup:
 		return nil, "you passed -skip-backup"
-	case hasReplaced, r.Purpose == data.PurposeContinuation:
+	case hasReplaced, isContinuation && stored == nil:
 		return nil, "the interrupted restore has left no backup of the current data"
 	case rollback != nil && len(rollback.UndoParts) == 0:
 		return nil, "no service or container of " + words.Some(rollback.Applications) + " is left"
@@ -112,13 +118,38 @@ func (p *Planner) prepareUndo(r data.Restore) (_ *undoBackup, whyNone string) {
 	return p.newUndoBackup(r)
 }
 
-// storedUndo returns the undo whose backup an interrupted run has stored.
-func storedUndo(b *state.Backup, rollback *document.Rollback) *undoBackup {
-	u := document.Undo{ID: b.UndoneRestoreID(), Parts: selection.OnlyAndExcludeFlags(b.Only, nil)}
-	if rollback != nil && rollback.ID == u.ID {
-		u.Parts = rollback.UndoParts
+// storedUndo returns the undo whose backup an interrupted run has stored. r may replace more than that run did.
+func storedUndo(b *state.Backup, r data.Restore, rollback *document.Rollback) *undoBackup {
+	u := &undoBackup{Undo: document.Undo{ID: b.UndoneRestoreID(), Parts: selection.OnlyAndExcludeFlags(b.Only, nil)}}
+	if rollback != nil {
+		isLacking := func(part string) bool { return !state.AnyPatternMatchesID(b.Only, part) }
+		isLackingApplication := func(part string) bool { return selection.IsApplicationSelector(part) && isLacking(part) }
+		wanted := cmdline.Restore{}.WithStoredParts(rollback.UndoParts)
+		if len(b.Only) > 0 { // otherwise the backup has all applications
+			u.unsaved = lists.Filter(wanted.Only, isLackingApplication)
+		}
+		if len(u.unsaved) == 0 && rollback.ID == u.ID {
+			u.Parts = rollback.UndoParts
+		}
 	}
-	return &undoBackup{Undo: u}
+	for _, d := range r.ReplacedSources() {
+		if !holdsDestination(b, d) {
+			u.unsaved = append(u.unsaved, d.BackupRecord.ID())
+		}
+	}
+	return u
+}
+
+// holdsDestination reports whether b has the data that was at the destination of d.
+func holdsDestination(b *state.Backup, d data.RestoredSource) bool {
+	to, inside := d.Destination, d.BackupRecord.Inside
+	return slices.ContainsFunc(b.Data, func(s state.BackupData) bool {
+		isSameVolume := to.Volume != "" && s.Volume == to.Volume ||
+			to.ReplacedAnonymousVolume != nil && s.ID() == d.BackupRecord.ID()
+		isOuter := inside != nil && s.ID() == inside.OuterID() ||
+			s.Kind == schema.DataDirectory && to.Path != "" && state.IsPathWithin(to.Path, s.Path)
+		return !s.Missing && (s.ID() == to.ID() || isSameVolume || isOuter)
+	})
 }
 
 // undoOfInterruptedRestore returns the newest backup that undoes the interrupted restore which r continues or supersedes,
@@ -316,14 +347,19 @@ func (p *Planner) addUndoReadStep(u *undoBackup, sources []*cluster.Source) {
 	s.Reason += fmt.Sprintf(" The backup is kept for %s, and is restored only by its ID.", words.Span(retention.QuickKept))
 }
 
-// warnOfIncompleteUndo warns of the replaced sources that u lacks, and of the dumps that it makes before the stop.
-func (p *Planner) warnOfIncompleteUndo(u *undoBackup, earlyDumps []*cluster.Source) {
+// warnOfUnsavedParts warns of the replaced parts that u lacks. why follows the word "which".
+func (p *Planner) warnOfUnsavedParts(u *undoBackup, why string) {
 	if len(u.unsaved) > 0 {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
-			Text: fmt.Sprintf("The undo does not bring back %s, which backup %q can't read.",
-				words.Few(u.unsaved, selection.MaxPartsInMessage), u.need.Block.Name),
+			Text: fmt.Sprintf("The undo does not bring back %s, which %s.",
+				words.Few(u.unsaved, selection.MaxPartsInMessage), why),
 			Remedy: "Replaced data is still moved aside. To list it afterwards: requeen status -all"})
 	}
+}
+
+// warnOfIncompleteUndo warns of the replaced sources that u lacks, and of the dumps that it makes before the stop.
+func (p *Planner) warnOfIncompleteUndo(u *undoBackup, earlyDumps []*cluster.Source) {
+	p.warnOfUnsavedParts(u, fmt.Sprintf("backup %q can't read", u.need.Block.Name))
 	if len(earlyDumps) > 0 {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
 			Text: "The undo lacks the last writes to " + words.Some(lists.Map(earlyDumps, (*cluster.Source).ID)) +

@@ -3,6 +3,7 @@ package simcluster
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"sync"
 
 	"github.com/requeen/requeen/internal/state"
@@ -40,6 +41,9 @@ var errInjected = errors.New("connection reset by peer")
 // call makes an outside call by running f with the cluster's lock. It returns errInjected if the fault hits the call.
 func (p *Process) call(name string, f func() error) error {
 	isHit := p.countCall(name)
+	if isHit && p.fault.IsDenied {
+		return fs.ErrPermission
+	}
 	if isHit && !p.fault.LosesReply {
 		return errInjected
 	}
