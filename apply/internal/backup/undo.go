@@ -52,6 +52,15 @@ func (r *Runner) ForgetUndoData() error {
 		return nil
 	}
 	stop := lists.Find(r.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Quiesce && s.RestoresData() })
+	isEarlyDump := func(d *progress.Sequence) bool {
+		hasDump := slices.ContainsFunc(r.dataTask(d.First()).toRead(), func(s document.DataSource) bool { return s.Dump != nil })
+		return hasDump && d.First().ID < stop.ID
+	}
+	mayBeStored := r.Journal.Intended(q.Steps[len(q.Steps)-1].ID)
+	if mayBeStored && r.Journal.Intended(stop.ID) && slices.ContainsFunc(q.Data, isEarlyDump) {
+		r.Note(q.First(), "The undo is not made again, because its dump needs a stopped server. It lacks any writes since the interruption")
+		return nil
+	}
 	outdated := lists.Filter(q.Data, func(d *progress.Sequence) bool {
 		return r.Progress.Begun(d) && (d.First().ID > stop.ID || !r.Journal.Intended(stop.ID))
 	})

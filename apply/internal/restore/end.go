@@ -281,21 +281,26 @@ func (r *Runner) mayHaveChangedApplication(s document.Step) bool {
 // HasSwappedNothing reports whether all that the plan replaces is still in place. It asks the hosts, because the journal
 // records a swap before it begins, and knows nothing of other machines' runs.
 func (r *Runner) HasSwappedNothing(ctx context.Context) bool {
-	isSwapOpen := false
 	for _, s := range lists.Filter(r.Plan.Steps, r.mayHaveChangedApplication) {
 		if s.Kind != document.RestoreVolume || s.DataRestore.Dump != nil || r.Journal.Done(s.ID) {
 			return false
 		}
-		isSwapOpen = true
 	}
 	return !slices.ContainsFunc(volumeSteps(r.Plan.Steps), func(s document.Step) bool {
 		place, err := r.observePlace(ctx, s)
-		if err != nil {
-			return isSwapOpen
-		}
-		isHalfMoved := r.Journal.Effective(s.ID) && !place.Filled && !place.WasEmpty
-		return place.Replaced || isHalfMoved
+		return err != nil || place.Replaced || r.hasHostBegunSwap(s)
 	})
+}
+
+// hasHostBegunSwap reports whether a step's host has begun to move the current data aside. A place that is half moved
+// still counts as filled.
+func (r *Runner) hasHostBegunSwap(s document.Step) bool {
+	host := r.LatestObservation.Host(s.Node)
+	if host == nil {
+		return false
+	}
+	record := host.Restore(s.DataRestore.ID, RestoredSourceID(s))
+	return record != nil && (record.Phase == state.RestoreSwapping || record.Phase == state.RestoreDone)
 }
 
 // giveUpRestore ends a restore that has replaced nothing. The next try begins it anew, with all its applications.

@@ -96,13 +96,11 @@ func (p *Planner) prepareUndo(r data.Restore) (_ *undoBackup, whyNone string) {
 	continuesRollback := stored != nil && rollback != nil && rollback.ID == stored.UndoneRestoreID()
 	isContinuation := r.Purpose == data.PurposeContinuation
 	// Files are read again, since somebody may have started their services meanwhile. A dump needs its stopped server.
-	hasFiles := stored != nil && slices.ContainsFunc(stored.Data, func(d state.BackupData) bool {
-		return d.Kind == schema.DataVolume || d.Kind == schema.DataDirectory
-	})
+	hasDump := stored != nil && slices.ContainsFunc(stored.Data, func(d state.BackupData) bool { return d.Dump != nil })
 	switch {
 	case stored != nil && stored.ID == r.From.Backup.ID: // r is that undo.
 		return nil, ""
-	case stored != nil && (hasReplaced || continuesRollback || isContinuation && !hasFiles):
+	case stored != nil && (hasReplaced || continuesRollback || isContinuation && hasDump):
 		return storedUndo(stored, r, rollback), ""
 	case p.In.SkipBackup:
 		return nil, "you passed -skip-backup"
