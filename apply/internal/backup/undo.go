@@ -107,8 +107,12 @@ func UndoFailedError(s document.Step, cause error) error {
 		return cause
 	}
 	detail := strings.TrimSpace(words.Sentence(failure.Diag.Summary) + " " + words.Sentence(failure.Diag.Detail))
+	remedy := "Repeat the command once a backup can be made."
+	if d, isDiagnostic := runerr.DiagnosticOf(failure.Err); isDiagnostic && d.Remedy != "" {
+		remedy = words.Sentence(words.Capital(d.Remedy))
+	}
 	e := runerr.OfStep(s, failure.Diag.Code, "The backup before the restore failed", detail+" Nothing was restored.",
-		"Repeat the command once a backup can be made. "+SkipUndoRemedy, failure.Err)
+		remedy+" "+SkipUndoRemedy, failure.Err)
 	runerr.TraitsOf(e).PlansAnew = true
 	return e
 }
