@@ -260,7 +260,9 @@ func BuildUnfinishedRestoreRecord(p *document.Plan, id string) (r state.RestoreR
 		r.Excluded = slices.Concat(d.Postponed.Sources, d.Postponed.Containers)
 		r.Sources, r.Gone = append(r.Sources, r.Excluded...), append(r.Gone, r.Excluded...)
 	}
-	if maps.DeleteFunc(backups, func(_, backup string) bool { return backup == r.Backup }); len(backups) > 0 {
+	// A source of an application in Newer may still come from the restore's own backup, whose WAL leads further.
+	isImplied := func(_, backup string) bool { return backup == r.Backup && len(r.Newer) == 0 }
+	if maps.DeleteFunc(backups, isImplied); len(backups) > 0 {
 		r.Borrowed = backups
 	}
 	r.Stopped = TemporarilyStoppedContainerIDs(p, id)

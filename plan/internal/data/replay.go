@@ -136,6 +136,7 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 				planner.RequireApprovalOfLostCommits(database, b.ID, cmp.Or(replay.Target, restoredAt), storedUntil)
 			}
 		case !replay.Target.IsZero() || p.In.Move.Stage != "" || wal.GoesElsewhere(held):
+		case r.From.Backup.IsUndo(): // The later WAL is that of the restore which this one undoes.
 		case !unreachableUntil.IsZero() && p.wantsLaterCommits(r, d, database):
 			planner.RequireApprovalOfLostCommits(database, b.ID, restoredAt, unreachableUntil)
 		default:

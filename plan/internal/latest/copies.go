@@ -231,7 +231,7 @@ func (p *Finder) WithRecordedCopies(c *lineage.Candidate, r *cluster.PendingRest
 			id = p.containingSourceID(id)
 		}
 		d, backup := b.Source(id), r.Borrowed[source]
-		if d == nil || backup == "" || backup == d.Earlier {
+		if d == nil || backup == "" || backup == cmp.Or(d.Earlier, b.ID) {
 			continue
 		}
 		other, why := p.BackupByFullID(backup)
