@@ -169,8 +169,9 @@ func (s *search) copyIn(c *lineage.Candidate, source surveyedSource) (*state.Bac
 	}
 	isFit := s.Purpose.Accepts(d, grade) || source.HasFitPart != nil && source.HasFitPart(c.Backup)
 	hasLossBegun := source.lastBeforeLoss != "" && c.Backup.ID > source.lastBeforeLoss
+	lacksFiles := s.NeedsFiles && d.Empty()
 	switch {
-	case isFit && !hasLossBegun && !(s.NeedsFiles && d.Empty()):
+	case isFit && !hasLossBegun && !lacksFiles:
 		return d, Fit
 	case d.Empty():
 		return d, Unfit
