@@ -263,6 +263,7 @@ func (t *managerBackupTask) knownRun(ctx context.Context) (state.HostRun, bool, 
 
 // awaitRun polls until the host has said that it does not know the run, or that it is in a state to be believed.
 func (t *managerBackupTask) awaitRun(ctx context.Context, isSure func(state.HostRun) bool) (st state.HostRun, found bool, err error) {
+	defer t.limitWaitOfUndo()()
 	err = t.Poll(ctx, t.Step.Node+" reports the state of its backup", func(ctx context.Context) (done bool, err error) {
 		st, found, err = t.lookRun(ctx)
 		return err == nil && (!found || isSure(st)), err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/apply/internal/progress"
 	"github.com/requeen/requeen/apply/internal/runerr"
@@ -19,6 +20,17 @@ import (
 
 // SkipUndoRemedy says how to restore if the backup that undoes the restore can't be made.
 const SkipUndoRemedy = "To restore without that backup, and so without an undo, repeat the command with -skip-backup"
+
+// undoHostTimeout is how long an undo waits for its manager's host, since the application is stopped meanwhile.
+const undoHostTimeout = 5 * time.Minute
+
+// limitWaitOfUndo shortens the next wait for the manager's host if the step is an undo's, and returns what ends that.
+func (t *managerBackupTask) limitWaitOfUndo() (restore func()) {
+	if !t.Step.IsForUndo() {
+		return func() {}
+	}
+	return t.OverrideTimeout(undoHostTimeout)
+}
 
 // addToResult records a stored backup. An undo protects nothing, so no verdict or hook is about it.
 func (r *Runner) addToResult(b state.Backup) {

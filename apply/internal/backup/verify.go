@@ -284,6 +284,7 @@ func (t *managerBackupTask) copyStays() string {
 
 // removeRun removes what the run left on its host.
 func (t *managerBackupTask) removeRun(ctx context.Context) error {
+	defer t.limitWaitOfUndo()()
 	return t.Poll(ctx, t.Step.Node+" is cleaned up", func(ctx context.Context) (bool, error) {
 		if err := t.Locks.MayAct(); err != nil {
 			return false, step.NonRetryable(err)
