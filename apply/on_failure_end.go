@@ -77,7 +77,8 @@ func (f *failurePolicy) repositoryLockFailureError(ctx context.Context, name str
 	f.services.ResumeServicesAfterLockFailure(ctx)
 	restores := f.restores.RestoresHalf()
 	isUnusable := name != "" && !runerr.IsHeld(err) && !runerr.IsInterrupt(err)
-	if failure, is := errors.AsType[*RunError](err); is && isUnusable && f.Plan.MakesUndo() && !f.hasReplacedAnything() {
+	blocksUndo := isUnusable && f.Plan.MakesUndo() && !f.hasReplacedAnything()
+	if failure, is := errors.AsType[*RunError](err); is && blocksUndo {
 		failure.Diag.Remedy = words.Sentence(failure.Diag.Remedy) + " The plan backs up the current data first. " + backup.SkipUndoRemedy
 	}
 	canPlanAnew := f.Result.Resumed && (f.Progress.OnlyBacksUp() || restores)

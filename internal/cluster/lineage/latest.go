@@ -275,7 +275,8 @@ func (s Selector) isOfConcurrentEpochFunc(other *state.Backup) BackupPredicate {
 func (s Selector) usableAmong(among BackupPredicate) iter.Seq[*Candidate] {
 	return func(yield func(*Candidate) bool) {
 		for i, c := range s.backups {
-			if among(c.Backup) && s.isEligible(c.Backup) && s.isUsable(c.Backup) && !yield(&s.backups[i]) {
+			mayBeChosen := among(c.Backup) && s.isEligible(c.Backup) && s.isUsable(c.Backup)
+			if mayBeChosen && !yield(&s.backups[i]) {
 				return
 			}
 		}

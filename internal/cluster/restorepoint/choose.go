@@ -131,7 +131,8 @@ func (s *search) candidatesAmong(backups iter.Seq[*lineage.Candidate]) iter.Seq[
 				pending = nil
 			}
 			isDefault := s.Default != nil && c.Backup.ID == s.Default.Backup.ID
-			if !isDefault && (s.Among == nil || s.Among(*c)) && !yield(c) {
+			isAlternative := !isDefault && (s.Among == nil || s.Among(*c))
+			if isAlternative && !yield(c) {
 				return
 			}
 		}

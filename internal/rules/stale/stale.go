@@ -26,7 +26,7 @@ const (
 	LeaderMoved    ChangeKind = "leader-moved"    // to a manager that a step stops as a follower
 	HostChanged    ChangeKind = "host-changed"    // a node is another machine, or its state another's
 	HostGone       ChangeKind = "host-gone"       // a step's host can't be looked at
-	RunGone        ChangeKind = "run-gone"        // a cut run whose copy a step stores is not there
+	RunGone        ChangeKind = "run-gone"        // the interrupted run whose copy a step stores is gone
 	RunBegun       ChangeKind = "run-begun"       // a run is in progress on another host
 	RepositoryGone ChangeKind = "repository-gone" // a step's repository can't be looked at
 	SwarmAnswers   ChangeKind = "swarm-answers"   // a leader is there, where there was none to recover from
