@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"syscall"
 	"time"
@@ -49,9 +48,8 @@ The job needs the file known_hosts beside the configuration, and these secrets:
 			ctx, stop := terminal.CancelOnInterrupt(cmd.Context())
 			defer stop()
 			// A runner closes the log of a cancelled job, whose result still has to be reported.
-			closedLog := make(chan os.Signal, 1)
-			signal.Notify(closedLog, syscall.SIGPIPE)
-			defer signal.Stop(closedLog)
+			stopIgnoringBrokenPipe := terminal.BrokenPipe.Ignore()
+			defer stopIgnoringBrokenPipe()
 
 			cluster := &ciCluster{parent: a, mergeApproves: approval == "merge"}
 			err := a.runCI(ctx, cluster, validateOnly)

@@ -12,11 +12,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"unicode/utf8"
 
 	"golang.org/x/term"
@@ -122,11 +120,6 @@ func (t *Terminal) confirm(question, answer, hint, no, flag string) error {
 	}
 	fmt.Fprintln(t.Out, no)
 	return SilentExitStatus(diag.ExitError)
-}
-
-// CancelOnInterrupt returns a context that is cancelled by the first SIGINT or SIGTERM.
-func CancelOnInterrupt(ctx context.Context) (context.Context, context.CancelFunc) {
-	return signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 }
 
 // SilentExitStatus is an error that ends the command with an exit status and prints nothing, because the command has already

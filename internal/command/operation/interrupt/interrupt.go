@@ -112,9 +112,9 @@ func isClosed(c <-chan struct{}) bool {
 // SIGHUP and SIGPIPE are ignored. The terminal or a pager may go away, and the first Ctrl-C also ends a tee. None of
 // that may abort a step.
 func CatchSignals(p *document.Plan) (interrupted <-chan struct{}, stop func()) {
-	signals, ignored := make(chan os.Signal, 2), make(chan os.Signal, 1)
+	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	signal.Notify(ignored, syscall.SIGHUP, syscall.SIGPIPE)
+	stopIgnoringHangUp, stopIgnoringBrokenPipe := terminal.HangUp.Ignore(), terminal.BrokenPipe.Ignore()
 	first, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		select {
@@ -132,7 +132,8 @@ func CatchSignals(p *document.Plan) (interrupted <-chan struct{}, stop func()) {
 	}()
 	return first, func() {
 		signal.Stop(signals)
-		signal.Stop(ignored)
+		stopIgnoringHangUp()
+		stopIgnoringBrokenPipe()
 		close(done)
 	}
 }
