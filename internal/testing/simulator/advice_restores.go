@@ -152,6 +152,9 @@ func (r *Run) noteNewBackup(args []string, began time.Time) {
 	if _, isKnown := r.backupContents[id]; isKnown || id < began.UTC().Format(state.IDTime) {
 		return
 	}
+	if undo := undoCommand.FindString(r.last.Stdout); strings.Contains(undo, id) {
+		return // it holds the data from before the restore, and not what the tasks have now
+	}
 	var following []document.FollowingBackup
 	if !isBackupRun && len(r.unfinished) > 0 {
 		following = r.unfinished[len(r.unfinished)-1].FollowingBackups()

@@ -72,7 +72,8 @@ func isCommand(line string) bool {
 	return slices.Contains(commands, strings.Fields(line)[0])
 }
 
-// playToEnd plays the events that are applicable, without the expectations, and then checks the cluster.
+// playToEnd plays the events that are applicable, without the expectations, and then checks the cluster. That a
+// fault is hit is an expectation, too: a clone may be refused before it makes the call.
 func playToEnd(r *simulator.Run, events []string) error {
 	for _, line := range events {
 		if strings.HasPrefix(line, "expect ") {
@@ -82,5 +83,5 @@ func playToEnd(r *simulator.Run, events []string) error {
 			return fmt.Errorf("%s: %w", line, err)
 		}
 	}
-	return r.Play("check")
+	return r.Replay([]string{"check"})
 }
