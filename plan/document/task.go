@@ -27,10 +27,16 @@ type Task struct {
 // AsTask returns a copy of the hazard with a Task of the given kind, whose instruction is the hazard's remedy. The
 // commands are stored in the task, and appended to the remedy.
 func (h Hazard) AsTask(kind TaskKind, commands ...string) Hazard {
-	h.Task = Task{Kind: kind, Instruction: h.Remedy, Commands: strings.Join(commands, "\n")}
+	h.Task = Task{Kind: kind, Instruction: h.Remedy}
 	if len(commands) > 0 {
 		h.Task.Instruction = strings.TrimSuffix(h.Remedy, ".") + ":"
 	}
+	return h.WithCommands(commands...)
+}
+
+// WithCommands returns a copy of a hazard whose task has other commands.
+func (h Hazard) WithCommands(commands ...string) Hazard {
+	h.Task.Commands = strings.Join(commands, "\n")
 	h.Remedy = strings.TrimSpace(h.Task.Instruction + " " + strings.Join(commands, " && "))
 	return h
 }

@@ -126,8 +126,7 @@ func UserTasksAmongHazards(ws *workspace.Workspace, hazards ...document.Hazard) 
 	asOf := cmdline.Invocation{AsOf: ws.AsOf}
 	for _, h := range hazards {
 		if h.Task.Commands != "" && ws.AsOf != "" {
-			h.Remedy = strings.TrimSuffix(h.Task.Instruction, ":")
-			h = h.AsTask(h.Task.Kind, lists.Map(strings.Split(h.Task.Commands, "\n"), asOf.WithGlobalFlags)...)
+			h = h.WithCommands(lists.Map(strings.Split(h.Task.Commands, "\n"), asOf.WithGlobalFlags)...)
 		}
 		if h.Task.Kind != "" {
 			tasks = append(tasks, h)
