@@ -2,7 +2,6 @@ package restorepoint
 
 import (
 	"slices"
-	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster/lineage"
@@ -88,6 +87,6 @@ func (p Point) LeadsPast(n *state.RestoreNote) bool {
 			return true
 		}
 		stream := r.route.Stream()
-		return stream.Timeline == r.route.Base.Timeline || stream.ServerStartedAt.Before(n.At.Truncate(time.Second))
+		return stream.Timeline == r.route.Base.Timeline || !stream.Follows(n)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -101,6 +102,18 @@ func (a Archive) StoredUntil() time.Time {
 		return newest.Until()
 	}
 	return time.Time{}
+}
+
+// Follows reports whether the stream's server was started after a restore was planned. The server that the restore
+// replaces may store more WAL meanwhile, but does so in its own stream.
+func (s Stream) Follows(n *state.RestoreNote) bool {
+	return !s.ServerStartedAt.Before(n.At.Truncate(time.Second))
+}
+
+// StoredSinceRestore returns the time up to which the WAL after a restore is stored, or the zero time if none is.
+func (a Archive) StoredSinceRestore(n *state.RestoreNote) time.Time {
+	a.Streams = lists.Filter(a.Streams, func(s Stream) bool { return s.Follows(n) })
+	return a.StoredUntil()
 }
 
 // HasGap reports whether WAL is stored that no base backup leads to, so that the newest commits can't be restored.

@@ -117,9 +117,6 @@ func (p *Planner) describeReplays(b *state.Backup, held state.BackupData, replay
 	return text
 }
 
-// longestRestore is for how long after a restore's plan the replaced server usually stores WAL, which is then discarded.
-const longestRestore = 10 * time.Minute
-
 // warnOfTimesAroundReplays adds hazards for a database that gets neither a requested time nor its newest WAL, and for
 // the other files in its source, which are older than the database.
 func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource, replays []document.Replay) {
@@ -129,10 +126,10 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 		replay := lists.Find(replays, func(r document.Replay) bool { return r.Database == database })
 		restoredAt, unreachableUntil := cmp.Or(replay.StoredUntil, b.TakenAt), planner.UnreachableUntil(b.ID, held, database)
 		repeated := p.restoreToRepeat(b.ID, held)
-		storedUntil := cluster.WALArchive(p.Cluster.Declared, p.Cluster.Observed, database).StoredUntil()
 		switch {
 		case repeated != nil && p.wantsLaterCommits(r, d, database):
-			if hasLaterCommits := storedUntil.After(repeated.At.Add(longestRestore)); hasLaterCommits {
+			archive := cluster.WALArchive(p.Cluster.Declared, p.Cluster.Observed, database)
+			if storedUntil := archive.StoredSinceRestore(repeated); !storedUntil.IsZero() {
 				planner.RequireApprovalOfLostCommits(database, b.ID, cmp.Or(replay.Target, restoredAt), storedUntil)
 			}
 		case !replay.Target.IsZero() || p.In.Move.Stage != "" || wal.GoesElsewhere(held):
