@@ -141,6 +141,9 @@ func (f *homeFinder) compareWithBackups(d serviceData, n *Node, isRestored bool)
 		HadNoBackedUpFiles: backsUpFilesWithoutDump(f.Declared, d.service),
 		AreBackupsUnlisted: f.history.repositoryOfUnlistableBlock() != "" && f.history.NewestCopy(d.sourceID, isGoodCopy) == nil,
 	}
+	if baseline == nil && f.hasLostDumpedDatabase(d, n, files) {
+		c.BackedUpFiles = state.Absent
+	}
 	isOfFormerDirectory := baseline != nil && baseline.Data.TakenAt.Before(n.directoryCreatedAt(d.sourceID))
 	if isOfFormerDirectory {
 		c.HadNoBackedUpFiles = baseline.Data.Empty()

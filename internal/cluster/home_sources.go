@@ -48,12 +48,21 @@ func (dh *DataHomes) readsDirectory(d *Source, id string, directory state.HomeDi
 func (dh *DataHomes) DirectoryFault(d *Source) state.DirectoryFault {
 	for _, h := range dh.homesOfSource(d) {
 		for _, faulty := range h.FaultyDirectories {
-			if d.Dump == nil && dh.readsDirectory(d, h.ID, faulty) {
+			if dh.isAffectedBy(d, h, faulty) {
 				return faulty.Fault
 			}
 		}
 	}
 	return ""
+}
+
+// isAffectedBy reports whether a source reads a faulty directory, or is the dump of a server in a replaced one.
+func (dh *DataHomes) isAffectedBy(d *Source, h Home, faulty state.HomeDirectory) bool {
+	if d.Dump == nil {
+		return dh.readsDirectory(d, h.ID, faulty)
+	}
+	n := dh.membership.Node(d.Node)
+	return n != nil && faulty.Node == d.Node && faulty.Fault == state.DirectoryReplaced && dh.holdsDatabaseOf(h.Service, h.ID, n)
 }
 
 // WasRedeployedWithNewData reports whether a source's service was deployed again with new data since its newest good

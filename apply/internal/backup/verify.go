@@ -386,12 +386,23 @@ func (t *managerBackupTask) markAccepted(list []ports.StoredData) {
 	for i := range list {
 		d := &list[i].Data
 		source := planned[d.ID()]
-		id := source.Kind + "." + state.DiscoveredSourceName(cmp.Or(source.Volume, source.Path), "")
-		isApproved := source.IsOtherDirectory && slices.Contains(t.Request.Approval.Codes, diag.DataLeftBehind+":"+id)
+		isApproved := source.IsOtherDirectory && slices.ContainsFunc(directoryIDsOf(source), func(id string) bool {
+			return slices.Contains(t.Request.Approval.Codes, diag.DataLeftBehind+":"+id)
+		})
 		d.IsOtherDirectory, d.IsRenewed = source.IsOtherDirectory && !isApproved, source.IsRenewed
 		startsNewHistory := source.IsAccepted || source.IsRenewed
 		staysAccepted := startsNewHistory && !source.IsOtherDirectory // else it was replaced again since
 		d.IsAccepted = isApproved || staysAccepted
 		d.RestoredFrom = source.RestoredFrom
 	}
+}
+
+// directoryIDsOf returns the IDs of the volumes and directories that hold a source's data.
+func directoryIDsOf(source document.DataSource) []string {
+	if source.Dump == nil {
+		return []string{source.Kind + "." + state.DiscoveredSourceName(cmp.Or(source.Volume, source.Path), "")}
+	}
+	return lists.Map(source.Dump.Mounts, func(m state.DataMount) string {
+		return m.Kind() + "." + state.DiscoveredSourceName(m.Source, "")
+	})
 }

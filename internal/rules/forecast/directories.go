@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -28,8 +29,9 @@ func (s *service) findDirectoryFault() (stray health.MisplacedService, isWrong b
 			for _, d := range lists.Filter(h.FaultyDirectories, func(d state.HomeDirectory) bool { return d.Fault == fault }) {
 				stray.MissingSourceIDs = lists.AppendIfAbsent(stray.MissingSourceIDs, h.ID)
 				nodes = lists.AppendIfAbsent(nodes, d.Node)
+				n := c.Membership.Node(d.Node)
 				baselines = append(baselines, lostSourceBackup{
-					h.ID, c.History.CopyWithExpectedFiles(h.ID, c.Membership.Node(d.Node)),
+					h.ID, cmp.Or(c.History.CopyWithExpectedFiles(h.ID, n), c.Homes.DumpOfFormerDirectory(s.Name, h.ID, n)),
 				})
 			}
 		}

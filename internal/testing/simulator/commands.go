@@ -196,7 +196,10 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 func acceptsDataOf(approvals []string, s *service) bool {
 	return slices.ContainsFunc(approvals, func(flag string) bool {
 		codes := strings.Split(strings.TrimPrefix(flag, "-approve="), ",")
-		return slices.Contains(codes, diag.DataLeftBehind+":"+s.source()) || slices.Contains(codes, diag.DataShrunk+":"+s.source())
+		accepts := func(id string) bool {
+			return slices.Contains(codes, diag.DataLeftBehind+":"+id) || slices.Contains(codes, diag.DataShrunk+":"+id)
+		}
+		return accepts(s.source()) || accepts(s.homeID())
 	})
 }
 

@@ -21,7 +21,7 @@ var commandEvents = []event{
 	{usage: "requeen TEXT", isInstant: true, run: typeCommand},
 	{usage: "restore latest|first|middle|noted source|database|dump|application|service|wildcard|files|missing|swarm|only-swarm SERVICE",
 		weight: 10, requires: canRestore, run: (*Run).restore},
-	{usage: "accept SERVICE", weight: 2, requires: canAccept, run: func(r *Run, a arguments) { r.apply(acceptFlag + a.service.source()) }},
+	{usage: "accept SERVICE", weight: 2, requires: canAccept, run: func(r *Run, a arguments) { r.apply(acceptFlag + a.service.homeID()) }},
 	{usage: "declare HOST drain|active", weight: 3, isHarmful: true, isInstant: true,
 		requires: func(r *Run, a arguments) bool { return isInSwarm(r, a) && a.host.isDrained != (a.words[0] == "drain") },
 		run:      func(r *Run, a arguments) { r.declareAvailability(a.host, a.words[0]) }},

@@ -111,6 +111,11 @@ func (s *service) source() string {
 	if s.hasOnlyDump {
 		return s.dumpSource()
 	}
+	return s.homeID()
+}
+
+// homeID is requeen's name for the volume or the directory of a service.
+func (s *service) homeID() string {
 	if s.volume() != "" {
 		return "volume." + s.volume()
 	}
