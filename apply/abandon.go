@@ -163,15 +163,31 @@ func abandonOpen(ctx context.Context, runPorts ports.Ports, req Request, givesUp
 
 // undo undoes what the steps of a run have done that replaced nothing.
 func (r *runner) undo(ctx context.Context) error {
+	stopsOldSwarm := slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
+		return r.Plan.StopsOldSwarm(s) && r.Journal.Intended(s.ID)
+	})
+	if stopsOldSwarm { // its services can start only once its managers run
+		return inOrder(ctx, r.releaseHosts, r.Observe, r.restores.UndoStops)
+	}
 	if err := r.restores.UndoStops(ctx); err != nil || r.Plan.Recovery == nil {
 		return err
 	}
+	return r.releaseHosts(ctx)
+}
+
+// releaseHosts starts the engines that the recovery holds, and removes what it has prepared on the hosts.
+func (r *runner) releaseHosts(ctx context.Context) error {
 	r.tellUnseen()
-	left := LeftOnHosts{Cluster: r.Plan.Cluster, Recovery: r.Plan.Recovery.ID, Hosts: r.LatestObservation.Hosts, Token: r.Locks.HighestLock()}
+	left := r.leftOnHosts()
 	if err := left.GiveUp(ctx, r.ports); err != nil {
 		return err
 	}
 	return r.seenAgain(ctx, left)
+}
+
+func (r *stepRunners) leftOnHosts() LeftOnHosts {
+	return LeftOnHosts{Cluster: r.Plan.Cluster, Recovery: r.Plan.Recovery.ID, Hosts: r.LatestObservation.Hosts,
+		Token: r.Locks.HighestLock()}
 }
 
 // tellUnseen names the hosts on which the recovery has begun and that can't be reached: a

@@ -31,6 +31,9 @@ func (f *failurePolicy) endFailedRun(ctx context.Context, err error) error {
 	}
 	report, restoreRemedy := f.restartStoppedAndDescribe(ctx, err)
 	stale := f.closeJournalUnlessResumable(ctx, err)
+	if stale {
+		f.removeUnusedSwarmState(ctx)
+	}
 	f.services.ReleaseHolders(ctx, false)
 	f.Locks.ReleaseAll(ctx)
 	if errors.Is(err, ErrInterrupted) {

@@ -76,7 +76,8 @@ func (r *runner) canBeGivenUp() bool {
 // run is the course of a run. The first phase that fails ends it.
 func (r *runner) run(ctx context.Context) error {
 	defer r.restores.StopTransfers()
-	err := inOrder(ctx, r.check, r.renewUndo, r.lock, r.confirm, r.recordOmissions, r.ready, r.runSteps, r.finish)
+	err := inOrder(ctx, r.check, r.renewUndo, r.lock, r.confirm, r.skipLateUndo, r.recordOmissions, r.ready,
+		r.runSteps, r.finish)
 	r.forgetFetchedInVain(ctx, err)
 	return err
 }
@@ -245,6 +246,7 @@ func (r *runner) beforeStep(ctx context.Context, next document.Step) error {
 	if err := r.shapes.StopApplicationsForMoveIfDue(ctx, next); err != nil {
 		return err
 	}
+	r.restores.ForgetOldSwarm(next)
 	r.restores.StartPrefetchToNewHosts(ctx, next)
 	r.services.AwaitResumedBeforeCheckCommand(ctx, next)
 	return nil

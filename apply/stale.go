@@ -57,7 +57,7 @@ func (r *runner) changes() []stale.Change {
 	}
 	return slices.Concat(r.configurationChanges(), r.recoveries.DetectAbandonedElsewhere(), r.recoveries.DetectNewerRecovery(),
 		r.recoveries.DetectContinuedElsewhere(), r.restores.FinishedElsewhere(), r.restores.MissingBackup(), r.detectNewlyMountedShares(),
-		r.outdatedUpkeep(), r.missingUndoSteps(), r.clusterChanges())
+		r.restores.RestartedInOldSwarm(), r.outdatedUpkeep(), r.missingUndoSteps(), r.clusterChanges())
 }
 
 // configurationChanges reports an edit of the configuration, unless the run is in the middle of a restore. Those steps

@@ -23,10 +23,37 @@ func (r *stepRunners) hasReplacedAnything() bool {
 // renewUndo makes a resumed run that has swapped nothing read the undo's data again. It precedes the locks, which depend
 // on the remaining steps.
 func (r *runner) renewUndo(ctx context.Context) error {
-	if !r.Result.Resumed || !r.Plan.MakesUndo() || !r.restores.HasSwappedNothing(ctx) {
+	if !r.Result.Resumed || !r.Plan.MakesUndo() || r.Progress.HasBegunToStopEngines() || !r.restores.HasSwappedNothing(ctx) {
 		return nil
 	}
 	return r.backups.ForgetUndoData()
+}
+
+// skipLateUndo keeps the run from storing restored data as the undo. Another run may have continued the same restore
+// until this one got the locks.
+func (r *runner) skipLateUndo(ctx context.Context) error {
+	isOpen := func(s document.Step) bool { return s.IsForUndo() && r.Progress.Remains(s) }
+	if !slices.ContainsFunc(r.Plan.Steps, isOpen) || !r.Result.Resumed && r.Plan.Opened(r.Plan.Undo.ID) {
+		return nil
+	}
+	if err := r.Observe(ctx); err != nil {
+		return err
+	}
+	if r.restores.HasHostBegunSwap() {
+		r.backups.SkipUndo()
+	}
+	return nil
+}
+
+// removeUnusedSwarmState removes the state that a restore of the swarm has prepared, if the run has ended at its undo. No
+// later attempt uses that state, and it has all secrets unencrypted. If it stays, status reports it.
+func (f *failurePolicy) removeUnusedSwarmState(ctx context.Context) {
+	if f.Plan.Recovery == nil || !f.Plan.MakesUndo() || f.Progress.HasBegunToStopEngines() {
+		return
+	}
+	if f.Locks.MayAct() == nil && f.Observe(ctx) == nil {
+		_ = f.leftOnHosts().GiveUp(ctx, f.ports)
+	}
 }
 
 // missingUndoSteps reports a rollback plan that promises a backup for which it has no steps. Earlier releases made that
@@ -53,6 +80,17 @@ func (r *runner) undoCommand() *cmdline.Restore {
 	b := r.backups.UndoBackup(undo.ID)
 	if b == nil {
 		return nil
+	}
+	if b.IsUndoOfSwarm() {
+		return new(cmdline.ApplyRestore(b.ID))
+	}
+	if files := lists.Find(r.Plan.Steps, document.Step.RestoresNamedFiles); files.ID != 0 {
+		if r.HasOnlyAddedFiles {
+			return nil
+		}
+		command := cmdline.ApplyRestore(b.ID).WithStoredParts(undo.Parts)
+		command.Files = files.DataRestore.Paths
+		return &command
 	}
 	command := selectCopiesInUse(cmdline.ApplyRestore(b.ID).WithStoredParts(undo.Parts), b)
 	for _, s := range r.Plan.Steps {

@@ -62,3 +62,8 @@ func (h *Host) LastRestoreOf(source string) (newest string) {
 	}
 	return newest
 }
+
+// HasBegunSwap reports whether the restore has begun to replace the current data. r may be nil.
+func (r *HostRestore) HasBegunSwap() bool {
+	return r != nil && (r.Phase == RestoreSwapping || r.Phase == RestoreDone)
+}

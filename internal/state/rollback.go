@@ -1,5 +1,7 @@
 package state
 
+import "slices"
+
 // UnsatisfiableStopConstraint is a placement constraint that no node satisfies. A rollback adds it to stop a global service, and
 // it stays until a person removes it.
 const UnsatisfiableStopConstraint = "node.id==io.requeen.stopped"
@@ -35,3 +37,17 @@ func NewestUndo(repositories []Repository, id string) (newest *Backup) {
 	}
 	return newest
 }
+
+// SwarmPart selects the swarm's own state in -only.
+const SwarmPart = "swarm"
+
+// IsOfSwarm reports whether the record is that of the stop before a restore of the whole swarm. No plan continues that
+// restore from the record.
+func (r RestoreRecord) IsOfSwarm() bool { return slices.Contains(r.Sources, SwarmPart) }
+
+// ScopeOfSwarmUndo returns the value of Backup.Only for the backup that undoes a restore of the whole swarm.
+func ScopeOfSwarmUndo() []string { return []string{SwarmPart, applicationPrefix + "*"} }
+
+// IsUndoOfSwarm reports whether the backup undoes a restore of the whole swarm. It has only the data that was replaced,
+// but is restored as a whole.
+func (b *Backup) IsUndoOfSwarm() bool { return b.IsUndo() && slices.Contains(b.Only, SwarmPart) }

@@ -14,5 +14,17 @@ type Undo struct {
 // IsForUndo reports whether the step makes the backup that undoes the plan's restore.
 func (s Step) IsForUndo() bool { return s.Undoes != "" }
 
+// RestoresNamedFiles reports whether the step restores the files that -files names.
+func (s Step) RestoresNamedFiles() bool {
+	return s.Kind == RestoreFiles && len(s.DataRestore.Routes) == 0
+}
+
 // MakesUndo reports whether the plan's own steps make the backup that undoes its restore.
 func (p *Plan) MakesUndo() bool { return slices.ContainsFunc(p.Steps, Step.IsForUndo) }
+
+// StopsOldSwarm reports whether s stops workloads in a swarm that the plan then replaces, so that the undo has their last
+// writes. No step starts them again.
+func (p *Plan) StopsOldSwarm(s Step) bool {
+	holdsEngine := func(later Step) bool { return later.ID > s.ID && later.Kind.HoldsEngine() }
+	return s.RestoresData() && p.Recovery != nil && p.Undo != nil && slices.ContainsFunc(p.Steps, holdsEngine)
+}

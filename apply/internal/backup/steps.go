@@ -140,7 +140,7 @@ func (r *Runner) AssignIDsAndPrepareHosts(
 			return err
 		}
 		run := r.ManagerBackupRequest(q.First())
-		run.Later = r.Plan.Recovery != nil
+		run.Later = r.Plan.Recovery != nil && !q.First().IsForUndo()
 		if err := r.Hosts.Ready(ctx, run); err != nil {
 			if run.Later && r.Progress.Restores() && ctx.Err() == nil {
 				q.Unready = true

@@ -70,7 +70,8 @@ func (r *Runner) ForgetUndoData() error {
 	}
 	mayBeStored := r.Journal.Intended(q.Steps[len(q.Steps)-1].ID)
 	if mayBeStored && r.Journal.Intended(stop.ID) && slices.ContainsFunc(q.Data, isEarlyDump) {
-		r.Note(q.First(), "The undo is not made again, because its dump needs a stopped server. It lacks any writes since the interruption")
+		r.Note(q.First(), "The undo is not made again, because its dump needs a server that is stopped now. "+
+			"It lacks any writes since the interruption")
 		return nil
 	}
 	outdated := lists.Filter(q.Data, func(d *progress.Sequence) bool {
@@ -88,6 +89,13 @@ func (r *Runner) ForgetUndoData() error {
 	return nil
 }
 
+// SkipUndo ends the undo's backup where it is, because another run has replaced the data. That run's undo counts.
+func (r *Runner) SkipUndo() {
+	for _, q := range r.Progress.Backups {
+		q.Met = q.Met || q.First().IsForUndo()
+	}
+}
+
 // isUndoWithUnreadData reports whether q is an undo of which some data is still to be read.
 func (r *Runner) isUndoWithUnreadData(q *progress.Sequence) bool {
 	isUnread := func(d *progress.Sequence) bool { return !r.Journal.Done(d.Reading()) }
@@ -97,7 +105,7 @@ func (r *Runner) isUndoWithUnreadData(q *progress.Sequence) bool {
 // DiscardUndo makes the next attempt begin the undo's backup anew, because the services are about to run again.
 func (r *Runner) DiscardUndo(ctx context.Context) {
 	q := r.begunUndo()
-	if q == nil {
+	if q == nil || r.Progress.HasBegunToStopEngines() {
 		return
 	}
 	t := r.task(q.First())
@@ -132,6 +140,9 @@ func UndoFailedError(s document.Step, cause error) error {
 // checkUndoReachesAllWrites fails if a container writes to a directory whose path was replaced after it had started. No
 // backup holds those files, and they are lost when the container stops.
 func (t *managerBackupTask) checkUndoReachesAllWrites(ctx context.Context) error {
+	if slices.ContainsFunc(t.Plan.Steps, document.Step.RestoresNamedFiles) { // no container stops
+		return nil
+	}
 	for _, q := range t.Sequence.Data {
 		reader := t.runner.dataTask(q.First())
 		for _, sources := range words.GroupBy(reader.toRead(), func(s document.DataSource) string { return s.Node }) {

@@ -124,7 +124,7 @@ func (g *Sequences) link() error {
 			continue
 		}
 		for _, b := range g.Backups {
-			if b.Own && b.First().Backup == q.First().Backup {
+			if b.Own && b.First().Backup == q.First().Backup && b.First().Undoes == q.First().Undoes {
 				q.Of, b.Data = b, append(b.Data, q)
 			}
 		}
@@ -198,6 +198,9 @@ func (q *Sequence) MetBy() string {
 		return "This recovery has already finished, and its swarm answers"
 	case document.ForBackup, document.ForShape, document.ForKeeping, document.ForSchedule, document.ForObjects, document.ForMove,
 		document.ForMaintenance, document.ForWAL:
+	}
+	if q.First().IsForUndo() {
+		return "another run has already replaced the data"
 	}
 	return "the repository already has a recent enough backup"
 }

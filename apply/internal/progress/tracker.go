@@ -64,6 +64,11 @@ func (t *Tracker) HasStopped(s document.Step) bool {
 	return s.Kind.HoldsEngine() && t.journal.Done(s.ID)
 }
 
+// HasBegunToStopEngines reports whether a recovery may have stopped a manager. Its swarm can't be backed up any more.
+func (t *Tracker) HasBegunToStopEngines() bool {
+	return slices.ContainsFunc(t.plan.Steps, func(s document.Step) bool { return s.Kind.HoldsEngine() && t.journal.Intended(s.ID) })
+}
+
 // Replacing is the first step that was begun and replaces or destroys something.
 func (t *Tracker) Replacing() (document.Step, bool) {
 	for _, s := range t.plan.Steps {

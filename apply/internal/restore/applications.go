@@ -223,6 +223,9 @@ func BuildUnfinishedRestoreRecord(p *document.Plan, id string) (r state.RestoreR
 		if d == nil || d.ID != id {
 			continue
 		}
+		if s.Kind == document.Quiesce && p.StopsOldSwarm(s) {
+			r.ID, r.Backup, r.Repository, r.Sources = id, d.Backup, s.Repository, []string{state.SwarmPart}
+		}
 		if len(d.Newer) > 0 {
 			r.Newer = d.Newer
 		}

@@ -47,7 +47,13 @@ func (r *Runner) RestartUnchangedApplications(
 	for _, s := range r.Plan.Steps {
 		steps := restoreSteps(r.Plan, s.ID)
 		steps = slices.DeleteFunc(steps, func(s document.Step) bool { return s.Kind == document.AwaitServices })
-		if len(steps) == 0 || !r.Journal.Intended(s.ID) || r.Journal.Done(steps[len(steps)-1].ID) {
+		if len(steps) == 0 || !r.Journal.Intended(s.ID) {
+			continue
+		}
+		if r.Plan.StopsOldSwarm(s) && r.Progress.HasBegunToStopEngines() {
+			continue // The recovery is continued or abandoned as a whole.
+		}
+		if !r.Plan.StopsOldSwarm(s) && r.Journal.Done(steps[len(steps)-1].ID) {
 			continue
 		}
 		who := strings.Join(slices.Concat(r.withheldBy(s), TemporarilyStoppedContainerIDs(r.Plan, s.DataRestore.ID)), ", ")
@@ -199,8 +205,7 @@ func (r *Runner) halfBefore(steps []document.Step) string {
 	for _, s := range volumeSteps(steps) {
 		came := slices.ContainsFunc(r.LatestObservation.Hosts, func(h state.Host) bool {
 			return slices.ContainsFunc(supersededRestoreIDs(first.DataRestore), func(former string) bool {
-				was := h.Restore(former, RestoredSourceID(s))
-				return was != nil && (was.Phase == state.RestoreDone || was.Phase == state.RestoreSwapping)
+				return h.Restore(former, RestoredSourceID(s)).HasBegunSwap()
 			})
 		})
 		if came {
@@ -286,21 +291,19 @@ func (r *Runner) HasSwappedNothing(ctx context.Context) bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(volumeSteps(r.Plan.Steps), func(s document.Step) bool {
+	return !r.HasHostBegunSwap() && !slices.ContainsFunc(volumeSteps(r.Plan.Steps), func(s document.Step) bool {
 		place, err := r.observePlace(ctx, s)
-		return err != nil || place.Replaced || r.hasHostBegunSwap(s)
+		return err != nil || place.Replaced
 	})
 }
 
-// hasHostBegunSwap reports whether a step's host has begun to move the current data aside. A place that is half moved
-// still counts as filled.
-func (r *Runner) hasHostBegunSwap(s document.Step) bool {
-	host := r.LatestObservation.Host(s.Node)
-	if host == nil {
-		return false
-	}
-	record := host.Restore(s.DataRestore.ID, RestoredSourceID(s))
-	return record != nil && (record.Phase == state.RestoreSwapping || record.Phase == state.RestoreDone)
+// HasHostBegunSwap reports whether a host was seen to have begun to move aside data that the plan replaces. A place that
+// is half moved still counts as filled.
+func (r *Runner) HasHostBegunSwap() bool {
+	return slices.ContainsFunc(volumeSteps(r.Plan.Steps), func(s document.Step) bool {
+		host := r.LatestObservation.Host(s.Node)
+		return host != nil && host.Restore(s.DataRestore.ID, RestoredSourceID(s)).HasBegunSwap()
+	})
 }
 
 // giveUpRestore ends a restore that has replaced nothing. The next try begins it anew, with all its applications.
@@ -361,7 +364,7 @@ func (t *task) keepsUnpacked(source string) bool {
 // HalfGivenUp says why services can't run again that the run would let run, "" where they can.
 func (r *Runner) HalfGivenUp(ctx context.Context) string {
 	for _, s := range r.Plan.Steps {
-		if r.IsAbandoning && r.Progress.LetsRun(s) {
+		if r.IsAbandoning && r.Progress.LetsRun(s) && !r.Plan.StopsOldSwarm(s) {
 			if r.LatestObservation.Swarm == nil {
 				return "no manager answers, so " + strings.Join(s.DataRestore.Services, ", ") + " can't be started again"
 			}

@@ -291,6 +291,7 @@ func restoreFiles(ctx context.Context, t *task) (err error) {
 	transfer := t.runner.progressMeter().NewTransfer("files of "+RestoredSourceID(t.Step), meterPart(t.Step, t.Step.Node))
 	defer transfer.FinishAllPartsExcept()
 	r, report := t.Step.DataRestore, transfer.WrapProgress(t.RestoreProgressReporter(transfer.Name, transfer.Meter))
+	isFirstAttempt := !t.Journal.Effective(t.Step.ID)
 	t.filesResult, err = step.WithIdleTimeout(ctx, t.Step.Timeout(),
 		func(call context.Context, moved func()) (ports.FilesRestored, error) {
 			return t.runner.Recoverer.RestoreFiles(call, t.restoreRequest(), r.Paths, r.Bytes, func(p ports.StoreProgress) {
@@ -298,6 +299,7 @@ func restoreFiles(ctx context.Context, t *task) (err error) {
 				report(p)
 			})
 		})
+	t.HasOnlyAddedFiles = err == nil && isFirstAttempt && t.filesResult.Replaced+len(t.filesResult.Asides) == 0
 	cause, _ := runerr.DiagnosticOf(err)
 	err = t.WrapActionError(ctx, "Restoring files to "+RestoredSourceID(t.Step), err)
 	if failure := new(runerr.RunError); errors.As(err, &failure) {

@@ -33,6 +33,9 @@ type SharedRunState struct {
 	// reusableObservation is the latest observation while a restore keeps applications stopped, and nil at other times.
 	reusableObservation   *state.State
 	reusableObservationAt time.Time
+
+	// HasOnlyAddedFiles is set once a first attempt has restored single files without replacing any.
+	HasOnlyAddedFiles bool
 }
 
 // Task holds the state of one running step. Each runner embeds it in a type that adds the state of its own step kinds.

@@ -146,8 +146,8 @@ func DataRestoreCases() []Golden {
 			want("", "RQ236", "RQ301"),
 		without(lostAll("data-restore-lost-without", "The same, and the volume is left out by name.", func(st *state.State, _ *state.Backup) { Lose(st, "w1") }), "volume.pgdata").
 			want(restored[:len(restored)-len(", await w1")]+", restore-volume m1, resume m2, await-services m2", "RQ209", "RQ301", "RQ125", "RQ134", "RQ136"),
-		whole.want("prepare m2, hold m2, fence m3, hold m1, save m1, fence m1, restore m2, start m2, init m2, join m3, join m1, rotate-join-tokens m2, await w1, restore-volume m1, restore-volume w1, resume m2, await-services m2, stop m1, archive m1, start m1, verify m1",
-			"RQ177", "RQ125", "RQ134", "RQ135", "RQ135", "RQ103"),
+		whole.want("prepare m2, archive m2, quiesce m1, archive-data w1+m1, verify m2, hold m2, fence m3, hold m1, fence m1, restore m2, start m2, init m2, join m3, join m1, rotate-join-tokens m2, await w1, restore-volume m1, restore-volume w1, resume m2, await-services m2, stop m1, archive m1, start m1, verify m1",
+			"RQ125", "RQ134", "RQ135", "RQ135", "RQ103"),
 		waiting("data-restore-cut", "A restore of data was cut: its services wait, and it is gone on with under its own name.", "volume.pgdata", nil).
 			want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ177", "RQ135"),
 		waiting("data-restore-cut-stuck", "A restore of data was cut, and its backup is gone since.", "volume.pgdata", func(_ *state.State, b *state.Backup) { b.ID = "20250309T000000Z-0a1b2c" }).want("", "RQ217"),

@@ -12,14 +12,18 @@ var undoEvents = []event{
 	{usage: "roll-back-and-undo SERVICE", isHarmful: true, requires: hasOneTask, run: func(r *Run, a arguments) {
 		r.restoreAndUndo(a.service, "-restore=latest", "-only=application."+a.service.name)
 	}},
-	{usage: "restore-and-undo latest|first|noted source|database|application SERVICE", isHarmful: true, requires: hasOneTask,
+	{usage: "restore-and-undo latest|first|noted source|database|application|swarm SERVICE", isHarmful: true, requires: hasOneTask,
 		run: func(r *Run, a arguments) {
-			part := a.words[1] + "." + a.service.name
-			if a.words[1] == "source" {
-				part = a.service.source()
+			flags := []string{"-restore=" + r.chooseBackup(a.words[0])}
+			switch selector := a.words[1]; selector {
+			case "source":
+				flags = append(flags, "-only="+a.service.source())
+			case "database", "application":
+				flags = append(flags, "-only="+selector+"."+a.service.name)
 			}
-			r.restoreAndUndo(a.service, "-restore="+r.chooseBackup(a.words[0]), "-only="+part)
+			r.restoreAndUndo(a.service, flags...)
 		}},
+	{usage: "restore-file-and-undo SERVICE TEXT", isHarmful: true, requires: hasOneTask, run: (*Run).restoreFileAndUndo},
 	{usage: "apply-and-undo SERVICE TEXT", isHarmful: true, run: func(r *Run, a arguments) {
 		r.typePrintedUndo(a.service, r.apply(a.words...))
 	}},
@@ -31,6 +35,34 @@ var undoEvents = []event{
 }
 
 var undoCommand = regexp.MustCompile(`To undo the (?:rollback|restore):\s+requeen apply (.*)`)
+
+// fileEditor is a backend whose tasks can change a file.
+type fileEditor interface {
+	Edit(t Task, name, content string) (former string)
+}
+
+// restoreFileAndUndo changes a file, and restores it together with the files in the event's other flags. The printed undo
+// must bring the change back.
+func (r *Run) restoreFileAndUndo(a arguments) {
+	const changed = "changed"
+	s, task, file := a.service, r.tasksOf(a.service)[0], r.inFirstBackup(a.service)[0]
+	editor, canEdit := r.backend.(fileEditor)
+	if !canEdit {
+		r.report(Unexpected, s, r.event, "the backend can't change a file")
+		return
+	}
+	original := editor.Edit(task, file, changed)
+	restore := r.apply(append(a.words, "-only="+s.source(), "-files="+file)...)
+	match := undoCommand.FindStringSubmatch(restore.output())
+	if match == nil || editor.Edit(task, file, original) != original {
+		r.report(Unexpected, s, r.event, "the restore has not replaced the file, or has printed no undo")
+		return
+	}
+	r.expectSuccess(r.apply(strings.Fields(match[1])...))
+	if editor.Edit(task, file, original) != changed {
+		r.report(Unexpected, s, r.event, "the undo has not brought the changed file back")
+	}
+}
 
 // restoreAndUndo runs a restore, and types the undo that it prints.
 func (r *Run) restoreAndUndo(s *service, flags ...string) {

@@ -300,7 +300,7 @@ func (p *Planner) SummarizeBackupSteps(n *cluster.Need) string {
 
 // isStepOfBackup reports whether step s is one of the steps that produce the backup n.
 func isStepOfBackup(s document.Step, n *cluster.Need) bool {
-	if !n.Met || s.Backup != n.Block.Name || s.Run != n.Adopted {
+	if !n.Met || s.Backup != n.Block.Name || s.Run != n.Adopted || s.IsForUndo() {
 		return false
 	}
 	return s.Kind != document.CleanUp && !s.OnRepository()

@@ -25,6 +25,8 @@ type undoBackup struct {
 	manager choice
 	// unsaved lists the IDs of the replaced sources and applications that the backup lacks.
 	unsaved []string
+	// earlyDumps lists the IDs of the dumps that a stored backup has from before the stop of their servers.
+	earlyDumps []string
 }
 
 // AddStopAndUndoSteps calls addStopSteps, which stops the users of the data that r replaces, and surrounds its steps
@@ -43,6 +45,7 @@ func (p *Planner) AddStopAndUndoSteps(r data.Restore, addStopSteps func()) {
 	p.Plan.Undo = &u.Undo
 	if u.need == nil { // An interrupted run has stored the backup.
 		p.warnOfUnsavedParts(u, "the interrupted restore has not backed up")
+		p.warnOfEarlyDumps(u.earlyDumps)
 		addStopSteps()
 		return
 	}
@@ -68,7 +71,8 @@ func (p *Planner) AddStopAndUndoSteps(r data.Restore, addStopSteps func()) {
 	if rollback := p.Plan.Rollback; rollback != nil {
 		rollback.BackupBlock, rollback.BackupOnly = n.Block.Name, n.Quick
 	}
-	p.warnOfIncompleteUndo(u, lists.Filter(n.Sources, needsServices))
+	p.warnOfUnsavedParts(u, fmt.Sprintf("backup %q can't read", n.Block.Name))
+	p.warnOfEarlyDumps(lists.Map(lists.Filter(n.Sources, needsServices), (*cluster.Source).ID))
 }
 
 func restoreNoun(r data.Restore) string {
@@ -80,27 +84,20 @@ func restoreNoun(r data.Restore) string {
 
 // prepareUndo returns the undo of r. If there is none although r replaces something, it returns the reason.
 func (p *Planner) prepareUndo(r data.Restore) (_ *undoBackup, whyNone string) {
-	isDumpOfLostServer := func(d data.RestoredSource) bool {
-		return r.Purpose == data.PurposeRecovery && d.IsDump() &&
-			p.Cluster.Locator.DumpedFilesPresence(d.BackupRecord) == state.Absent
-	}
 	rollback := p.Plan.Rollback
-	if rollback == nil && len(slices.DeleteFunc(r.ReplacedSources(), isDumpOfLostServer)) == 0 {
+	// The undo of a recovery precedes the recovery's steps, with PurposeSwarmUndo.
+	if r.Purpose == data.PurposeRecovery || rollback == nil && len(r.ReplacedSources()) == 0 {
 		return nil, ""
 	}
-	if swarm := p.Cluster.Observed.Swarm; r.Purpose == data.PurposeRecovery || swarm == nil || swarm.Epoch == r.ID {
-		return nil, "a restore of the whole swarm backs up no data"
-	}
 	stored, hasReplaced := p.undoOfInterruptedRestore(r)
-	// No host records that a rollback has changed a spec or an image.
-	continuesRollback := stored != nil && rollback != nil && rollback.ID == stored.UndoneRestoreID()
 	isContinuation := r.Purpose == data.PurposeContinuation
-	// Files are read again, since somebody may have started their services meanwhile. A dump needs its stopped server.
-	hasDump := stored != nil && slices.ContainsFunc(stored.Data, func(d state.BackupData) bool { return d.Dump != nil })
+	continues := stored != nil && (isContinuation || rollback != nil && rollback.ID == stored.UndoneRestoreID())
+	// The data is read again as long as that is possible, since somebody may have started the services meanwhile.
+	isKept := continues && (len(dumpsOfStoppedServers(stored, r)) > 0 || p.In.SkipBackup)
 	switch {
 	case stored != nil && stored.ID == r.From.Backup.ID: // r is that undo.
 		return nil, ""
-	case stored != nil && (hasReplaced || continuesRollback || isContinuation && hasDump):
+	case stored != nil && hasReplaced, isKept:
 		return storedUndo(stored, r, rollback), ""
 	case p.In.SkipBackup:
 		return nil, "you passed -skip-backup"
@@ -112,13 +109,31 @@ func (p *Planner) prepareUndo(r data.Restore) (_ *undoBackup, whyNone string) {
 		return nil, "the repositories are read-only (-as-of)"
 	case p.In.NoLock:
 		return nil, "-lock=false writes to no repository"
+	case r.Purpose == data.PurposeSwarmUndo && (r.Manager == nil || !p.Cluster.Quorum.IsSwarmUsable()):
+		return nil, "a backup needs a swarm that answers"
+	case r.Purpose == data.PurposeSwarmUndo && p.Cluster.Membership.Identity.Replaces != "":
+		return nil, "the hosts are in another swarm"
 	}
 	return p.newUndoBackup(r)
+}
+
+// dumpsOfStoppedServers returns the IDs of the dumps in b whose servers r keeps stopped. b may be nil.
+func dumpsOfStoppedServers(b *state.Backup, r data.Restore) []string {
+	if b == nil {
+		return nil
+	}
+	return lists.Map(lists.Filter(b.Data, func(d state.BackupData) bool {
+		return d.Dump != nil && !d.Missing && slices.Contains(r.StoppedServices(), d.Dump.Service)
+	}), state.BackupData.ID)
 }
 
 // storedUndo returns the undo whose backup an interrupted run has stored. r may replace more than that run did.
 func storedUndo(b *state.Backup, r data.Restore, rollback *document.Rollback) *undoBackup {
 	u := &undoBackup{Undo: document.Undo{ID: b.UndoneRestoreID(), Parts: selection.OnlyAndExcludeFlags(b.Only, nil)}}
+	u.earlyDumps = dumpsOfStoppedServers(b, r)
+	if b.IsUndoOfSwarm() {
+		u.Parts = []string{}
+	}
 	if rollback != nil {
 		isLacking := func(part string) bool { return !state.AnyPatternMatchesID(b.Only, part) }
 		isLackingApplication := func(part string) bool { return selection.IsApplicationSelector(part) && isLacking(part) }
@@ -163,12 +178,14 @@ func (p *Planner) undoOfInterruptedRestore(r data.Restore) (stored *state.Backup
 		if pending.Rollback != nil {
 			id = pending.Rollback.ID
 		}
-		isPastUndo := id != pending.ID || slices.ContainsFunc(pending.Sources, func(source string) bool {
-			was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, pending.ID, source)
-			return was != nil && (was.Phase == state.RestoreSwapping || was.Phase == state.RestoreDone)
-		})
-		hasReplaced = hasReplaced || isPastUndo
 		b := state.NewestUndo(p.Cluster.Observed.Repositories, id)
+		// A recovery has replaced the swarm. The hosts' records of a rollback's earlier attempts have other IDs.
+		isPastUndo := id == p.Cluster.Observed.Swarm.Epoch || id != pending.ID ||
+			b != nil && pending.Rollback != nil && p.mayHaveRolledBackBeforeSwap(pending, b) ||
+			slices.ContainsFunc(pending.Sources, func(source string) bool {
+				return cluster.HostRestoreOf(p.Cluster.Membership.Nodes, pending.ID, source).HasBegunSwap()
+			})
+		hasReplaced = hasReplaced || isPastUndo
 		isOfEarlierRelease := b != nil && b.Undoes == "" // It was made before the stop.
 		if b != nil && (isPastUndo || isOfEarlierRelease || !b.UploadedAt.Before(pending.WithheldAt)) {
 			stored = b
@@ -177,12 +194,28 @@ func (p *Planner) undoOfInterruptedRestore(r data.Restore) (stored *state.Backup
 	return stored, hasReplaced
 }
 
+// mayHaveRolledBackBeforeSwap reports whether an interrupted rollback may have changed something of which no host has a
+// record. It loads images before it swaps files, and changes specs afterwards.
+func (p *Planner) mayHaveRolledBackBeforeSwap(pending *cluster.PendingRestore, undo *state.Backup) bool {
+	swapsFiles := slices.ContainsFunc(pending.Sources, func(source string) bool {
+		return state.AnyPatternMatchesID([]string{state.DataVolume + ".*", state.DataDirectory + ".*"}, source)
+	})
+	hasOtherImage := slices.ContainsFunc(undo.Data, func(d state.BackupData) bool {
+		isSame := func(s *cluster.Source) bool { return s.ID() == d.ID() && s.Image != nil && s.Image.ID == d.Image.ID }
+		return d.Image != nil && !slices.ContainsFunc(p.Cluster.Sources.All, isSame)
+	})
+	isOfEarlierRelease := undo.Undoes == ""
+	return !swapsFiles || hasOtherImage || isOfEarlierRelease
+}
+
 // newUndoBackup returns the backup that undoes r, or the reason why it can't be made.
 func (p *Planner) newUndoBackup(r data.Restore) (_ *undoBackup, whyNone string) {
 	u := &undoBackup{Undo: document.Undo{ID: r.ID}}
 	rollback := p.Plan.Rollback
 	if rollback != nil {
 		u.ID = rollback.ID
+	} else if r.Purpose == data.PurposeSwarmUndo {
+		u.ID = p.Plan.Recovery.ID
 	}
 	needs := p.Cluster.DueBackups.Needs(p.In.Now, func(string) bool { return true })
 	isRestoredBlock := func(n *cluster.Need) bool { return n.Block.Name == r.From.Backup.Backup }
@@ -190,7 +223,7 @@ func (p *Planner) newUndoBackup(r data.Restore) (_ *undoBackup, whyNone string) 
 		sources := p.chooseUndoSources(u, r, n)
 		holdsSpecs := rollback != nil && (isRestoredBlock(n) || n.Block.Applications != nil)
 		if len(sources) > 0 || holdsSpecs {
-			n.ConvertToQuickBackup(undoScope(rollback, u.Undo))
+			n.ConvertToQuickBackup(undoScope(r, rollback, u.Undo))
 			n.Sources, n.Reason, u.need = sources, "it undoes the "+restoreNoun(r), n
 			break
 		}
@@ -207,10 +240,13 @@ func (p *Planner) newUndoBackup(r data.Restore) (_ *undoBackup, whyNone string) 
 	return u, ""
 }
 
-// undoScope returns the value of only in an undo's manifest: the applications of a rollback, or else the replaced parts.
-func undoScope(rollback *document.Rollback, u document.Undo) []string {
-	if rollback != nil {
+// undoScope returns the value of only in an undo's manifest.
+func undoScope(r data.Restore, rollback *document.Rollback, u document.Undo) []string {
+	switch {
+	case rollback != nil:
 		return state.ApplicationIDs(rollback.Applications)
+	case r.Purpose == data.PurposeSwarmUndo:
+		return state.ScopeOfSwarmUndo()
 	}
 	return cmdline.Restore{}.WithStoredParts(u.Parts).Only
 }
@@ -241,7 +277,11 @@ func (p *Planner) whyUndoCannotBeStored(u *undoBackup) string {
 // chooseUndoSources returns the sources of a block that the undo of r holds, prepared for reading while their users are
 // stopped. It sets the parts of u, and lists the replaced sources that the block can't save.
 func (p *Planner) chooseUndoSources(u *undoBackup, r data.Restore, n *cluster.Need) (sources []*cluster.Source) {
-	readable := lists.Filter(lists.Map(n.Sources, withoutOwnStop), func(s *cluster.Source) bool {
+	prepared := lists.Map(n.Sources, func(s *cluster.Source) *cluster.Source { return withoutOwnStop(s, r) })
+	readable := lists.Filter(prepared, func(s *cluster.Source) bool {
+		if s.Dump != nil && !p.hasRunningTask(s.Dump.Service) {
+			return false
+		}
 		// A pending restore is the obstacle of its own sources, and r takes its place.
 		return p.Cluster.Sources.ReadObstacle(s).Code == "" || cluster.IsRestorePending(p.Cluster.Observed, s.ID())
 	})
@@ -249,11 +289,16 @@ func (p *Planner) chooseUndoSources(u *undoBackup, r data.Restore, n *cluster.Ne
 	u.unsaved = nil
 	for _, d := range r.ReplacedSources() {
 		holder, part := sourceHolding(d, readable)
-		if holder == nil {
+		// The paths of single files are relative to their source.
+		hasOtherRoot := r.Purpose == data.PurposeFiles && holder != nil && part != holder.ID() && part != d.BackupRecord.ID()
+		if holder == nil || hasOtherRoot {
 			u.unsaved = append(u.unsaved, d.BackupRecord.ID())
 			continue
 		}
 		sources, parts = lists.AppendIfAbsent(sources, holder), lists.AppendIfAbsent(parts, part)
+		if r.Purpose == data.PurposeFiles {
+			continue
+		}
 		away := p.Cluster.Homes.OnlyMisplacedNode(holder.ID())
 		for _, s := range readable {
 			isOverwritten := s.Node == holder.Node && s.Path != "" && d.OverwritesDirectory(s.Path)
@@ -270,10 +315,18 @@ func (p *Planner) chooseUndoSources(u *undoBackup, r data.Restore, n *cluster.Ne
 		u.Parts = rollback.UndoParts
 		sources = lists.AppendIfAbsent(sources, p.otherSourcesOfRollback(r, *n, readable)...)
 	}
+	if r.Purpose == data.PurposeSwarmUndo && len(sources) > 0 {
+		u.Parts, sources = []string{}, append(sources, p.imagesWithReplacedTags(r, readable)...)
+	}
 	for _, s := range sources {
 		s.IsOptional = s.Image != nil
 	}
 	return sources
+}
+
+func (p *Planner) hasRunningTask(service string) bool {
+	a := p.Cluster.Workloads.ServiceByName(service)
+	return a != nil && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.Running })
 }
 
 // otherSourcesOfRollback returns those of the readable sources that belong to the rolled-back applications. It omits the
@@ -296,14 +349,28 @@ func (p *Planner) otherSourcesOfRollback(r data.Restore, n cluster.Need, readabl
 	})
 }
 
-// withoutOwnStop returns a copy of a source without the stops and commands that make it consistent in other backups.
-func withoutOwnStop(s *cluster.Source) *cluster.Source {
+// imagesWithReplacedTags returns those of the readable sources that are images whose tags r gives to other images.
+func (p *Planner) imagesWithReplacedTags(r data.Restore, readable []*cluster.Source) []*cluster.Source {
+	return lists.Filter(readable, func(s *cluster.Source) bool {
+		return s.Image != nil && slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool {
+			return d.Image != nil && p.FlagsSelectPart(d.ID()) && d.Image.Reference == s.Image.Reference && d.Image.ID != s.Image.ID
+		})
+	})
+}
+
+// withoutOwnStop returns a copy of a source without the stops and commands that make it consistent in other backups. It
+// counts as quiesced only if the stop of r does all that they would do.
+func withoutOwnStop(s *cluster.Source, r data.Restore) *cluster.Source {
 	own := *s
-	if own.BeforeCommand != nil || own.AfterCommand != nil || len(own.Quiesce) > 0 {
-		own.BeforeCommand, own.AfterCommand, own.Quiesce = nil, nil, nil
-		if own.Dump == nil {
-			own.Consistency = state.DataQuiesced
-		}
+	own.BeforeCommand, own.AfterCommand, own.Quiesce = nil, nil, nil
+	if r.Purpose == data.PurposeFiles {
+		own.MaxPause = 0
+	}
+	keepsRunning := func(service string) bool { return !slices.Contains(r.StoppedServices(), service) }
+	lacksOwnMethod := s.BeforeCommand != nil || slices.ContainsFunc(s.Quiesce, keepsRunning) ||
+		s.AfterCommand != nil && len(s.Quiesce) == 0
+	if own.Dump == nil && (lacksOwnMethod || r.Purpose == data.PurposeFiles) {
+		own.Consistency = state.DataLive
 	}
 	return &own
 }
@@ -355,12 +422,11 @@ func (p *Planner) warnOfUnsavedParts(u *undoBackup, why string) {
 	}
 }
 
-// warnOfIncompleteUndo warns of the replaced sources that u lacks, and of the dumps that it makes before the stop.
-func (p *Planner) warnOfIncompleteUndo(u *undoBackup, earlyDumps []*cluster.Source) {
-	p.warnOfUnsavedParts(u, fmt.Sprintf("backup %q can't read", u.need.Block.Name))
-	if len(earlyDumps) > 0 {
+// warnOfEarlyDumps warns that the undo's dumps with the given IDs are older than the stop.
+func (p *Planner) warnOfEarlyDumps(ids []string) {
+	if len(ids) > 0 {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
-			Text: "The undo lacks the last writes to " + words.Some(lists.Map(earlyDumps, (*cluster.Source).ID)) +
+			Text: "The undo lacks the last writes to " + words.Some(ids) +
 				", because a dump needs its server, and so is made before the stop.",
 			Remedy: "To avoid such writes, stop the clients first."})
 	}

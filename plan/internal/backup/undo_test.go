@@ -17,11 +17,12 @@ func TestARestoreHasAnUndoOrSaysWhyNot(t *testing.T) {
 		golden  string
 		edit    func(*plan.Input)
 		hasUndo bool
+		parts   []string
 		why     string
 	}{
-		"data is replaced": {golden: "data-restore", hasUndo: true},
+		"data is replaced": {golden: "data-restore", hasUndo: true, parts: []string{"-only=volume.pgdata"}},
 		"data is missing":  {golden: "data-restore-gone"},
-		"the swarm":        {golden: "data-restore-swarm", why: "a restore of the whole swarm"},
+		"the swarm":        {golden: "data-restore-swarm", hasUndo: true},
 		"an interruption":  {golden: "data-restore-cut", why: "the interrupted restore has left no backup"},
 		"-skip-backup":     {golden: "data-restore", edit: func(in *plan.Input) { in.SkipBackup = true }, why: "you passed"},
 		"-lock=false":      {golden: "data-restore", edit: func(in *plan.Input) { in.NoLock = true }, why: "-lock=false"},
@@ -39,7 +40,7 @@ func TestARestoreHasAnUndoOrSaysWhyNot(t *testing.T) {
 			if err != nil || len(p.Steps) == 0 {
 				t.Fatalf("the restore is not planned: %v", err)
 			}
-			if p.MakesUndo() != c.hasUndo || c.hasUndo && !slices.Equal(p.Undo.Parts, []string{"-only=volume.pgdata"}) {
+			if p.MakesUndo() != c.hasUndo || c.hasUndo && !slices.Equal(p.Undo.Parts, c.parts) {
 				t.Errorf("the steps are %s, and the undo is %+v", plantest.StepsOf(p), p.Undo)
 			}
 			if text := plantest.AllWords(p); strings.Contains(text, none+c.why) != (c.why != "") {

@@ -189,7 +189,7 @@ func (p *DestinationResolver) TakeOverInterruptedRestores(goal cluster.Goal, r *
 			isUnderShare := held != nil && p.wouldRestoreLocalCopyOntoShare(r.From.Backup, *held)
 			return isVolumeDirectoryOrDumpID(source) && !isBrought(source) && !p.EndsWaitFor(former, source) && !isUnderShare
 		})
-		if former.Ending || len(left) == 0 {
+		if former.Ending || former.IsOfSwarm() || len(left) == 0 {
 			r.SupersededRestoreIDs = append(r.SupersededRestoreIDs, former.ID)
 			r.ServicesKeptStopped = append(r.ServicesKeptStopped, former.Waiting...)
 			continue

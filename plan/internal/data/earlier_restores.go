@@ -23,7 +23,7 @@ func (p *Planner) restoreToRepeat(backup string, held state.BackupData) *state.R
 	if !p.finder.KeepsEarlierRestores() || wal.GoesElsewhere(held) {
 		return nil
 	}
-	chooser, b := p.finder.Chooser(), p.manifestOf(backup, held.ID())
+	chooser, b := p.finder.Chooser(), p.finder.ManifestOf(backup, held.ID())
 	if b == nil {
 		return nil
 	}
@@ -110,7 +110,7 @@ func (p *Planner) RequireApprovalOfUndoneRestore(part string, b *state.Backup, n
 	case n.Doubt != "":
 		hazard.Text += " requeen does not repeat it, because " + n.Doubt + "."
 	}
-	if from, _, _ := strings.Cut(n.From, "@"); n.IsComplete && p.manifestOf(from, "") != nil {
+	if from, _, _ := strings.Cut(n.From, "@"); n.IsComplete && p.finder.ManifestOf(from, "") != nil {
 		if !n.ReplayTarget.IsZero() {
 			from = state.TimeArgument(n.ReplayTarget)
 		}

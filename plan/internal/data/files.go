@@ -71,6 +71,9 @@ func (p *Planner) AddRestoreFilesStep(goal cluster.Goal, c *lineage.Candidate, p
 	} else {
 		size = fmt.Sprintf(", %s in %s", words.DecimalSize(chosen.Bytes), words.Count(int(chosen.Files), "file", "files"))
 	}
+	if f.backup.IsUndo() {
+		chosen, paths = f.withoutAddedPaths(*chosen)
+	}
 	if u := f.requestedFilesRefusal(chosen); u != nil {
 		return u
 	}
@@ -88,18 +91,35 @@ func (p *Planner) AddRestoreFilesStep(goal cluster.Goal, c *lineage.Candidate, p
 		Files:        chosen.Files,
 		Bytes:        chosen.Bytes,
 	}
+	replaced := RestoredSource{BackupRecord: f.source, Destination: *place, Node: n}
+	replaced.Destination.Quiesce = nil
+	p.AddStopAndUndoSteps(Restore{ID: payload.ID, Purpose: PurposeFiles, From: c, Target: &TargetSwarm{},
+		Sources: []RestoredSource{replaced}, ReplacesExistingData: true}, func() {})
 	id := p.AddRestoreStep(n, document.RestoreFiles, document.Destructive, restoreDataTimeout, payload,
 		"Puts %s back into %s on %s, from backup %s (%s old%s). "+
 			"Nothing is stopped, and files that are not in the backup are kept", quotedPathList(paths), f.source.ID(),
 		place.Node, f.backup.ID, age, size)
 	p.Plan.Steps[id-1].Repository = c.Repository
 	p.AddHazard(diag.FilesReplaced, id, place.Node, "The requested files of %s are restored as they were %s ago (%s). "+
-		"Current files that differ are moved aside, not deleted. No command undoes this, so move them back by hand",
+		"Current files that differ are moved aside, not deleted",
 		f.source.ID(), age, words.Time(f.backup.TakenAt))
 	p.allowChangedSymlinks(id, f.source, FindRetargetedSymlinks(c.Backup, f.source, place, n, true),
 		"To get the files onto this machine instead: "+f.extractFilesCommand())
 	f.warnOfFileBindMounts(n, place)
 	return nil
+}
+
+// withoutAddedPaths drops the requested paths that an undo lacks, if it has any of the others. The restore that it undoes
+// has added those. It returns what is left of chosen and of the paths.
+func (f individualFilesRestore) withoutAddedPaths(chosen state.ChosenFiles) (*state.ChosenFiles, []string) {
+	held := lists.Filter(f.relativePaths, func(p string) bool { return !slices.Contains(chosen.Missing, p) })
+	if len(held) == 0 || len(chosen.Missing) == 0 {
+		return &chosen, f.relativePaths
+	}
+	f.AddHazard(diag.LeftAsItIs, 0, "", "Backup %s has no earlier version of %s, so the current one is kept",
+		f.backup.ID, quotedPathList(chosen.Missing))
+	chosen.Missing = nil
+	return &chosen, held
 }
 
 func quotedPathList(paths []string) string {

@@ -143,6 +143,9 @@ const (
 	PurposeRecovery
 	PurposeContinuation // finishes an interrupted restore that the swarm has a record of
 	PurposeRollback     // stops whole applications, and not only the services that use the data
+	PurposeFiles        // restores single files, and stops nothing
+	// PurposeSwarmUndo only stops the users of the data that a restore of the whole swarm replaces, for its undo.
+	PurposeSwarmUndo
 )
 
 // Restore is a request to restore applications into a target swarm. AddRestoreSteps plans it.

@@ -60,23 +60,10 @@ func (p *Planner) sourceOfStep(s document.Step) (*state.Backup, *state.BackupDat
 	if inside := s.DataRestore.Inside; inside != nil {
 		id = inside.OuterID()
 	}
-	if b := p.manifestOf(s.DataRestore.Backup, id); b != nil {
+	if b := p.finder.ManifestOf(s.DataRestore.Backup, id); b != nil {
 		return b, b.Source(id)
 	}
 	return nil, nil
-}
-
-// manifestOf returns the first readable manifest of a backup that holds a source, or nil. Any one does for the source "".
-func (p *Planner) manifestOf(backup, source string) *state.Backup {
-	for _, r := range p.Cluster.Observed.Repositories {
-		isWanted := func(b *state.Backup) bool {
-			return b.ID == backup && b.Problem == nil && (source == "" || b.Holds(source))
-		}
-		if b := lists.FindPointer(r.Backups, isWanted); b != nil {
-			return b
-		}
-	}
-	return nil
 }
 
 // applicationsOfRestoredSource returns the applications whose data a step restores from a source of b.

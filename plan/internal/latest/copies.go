@@ -71,7 +71,7 @@ func (p *Finder) holderOf(b *state.Backup, d state.BackupData) *state.Backup {
 	if d.Earlier == "" {
 		return b
 	}
-	return cmp.Or(p.manifestWithSource(d.Earlier, d.ID()), b)
+	return cmp.Or(p.ManifestOf(d.Earlier, d.ID()), b)
 }
 
 // FillGapsFromOtherBackups returns c with its gaps filled from other backups. A container or automatically found source

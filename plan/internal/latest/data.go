@@ -113,7 +113,7 @@ func (p *Finder) RefuseIfBackupIsPartial(goal cluster.Goal, b *state.Backup, ask
 	}
 	asksForMore := p.FlagsSelectPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.SelectAllMissingParts) ||
 		slices.ContainsFunc(asked, isOfAnother)
-	if !b.IsPartial() || !asksForMore {
+	if !b.IsPartial() || b.IsUndoOfSwarm() || !asksForMore {
 		return false
 	}
 	p.AddUnmetGoal(cluster.Unmet{

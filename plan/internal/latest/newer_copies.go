@@ -102,22 +102,23 @@ func (p *Finder) restoredCopies() (copies []restoredCopy) {
 		}
 		replacesDamaged := false
 		if continued != nil {
-			recorded := p.manifestWithSource(cmp.Or(continued.Borrowed[part], continued.Backup), id)
+			recorded := p.ManifestOf(cmp.Or(continued.Borrowed[part], continued.Backup), id)
 			replacesDamaged = recorded != nil && recorded.ID != work.Backup && recorded.IsDamaged(id)
 		}
-		if holder := p.manifestWithSource(work.Backup, id); holder != nil && (continued == nil || replacesDamaged) {
+		if holder := p.ManifestOf(work.Backup, id); holder != nil && (continued == nil || replacesDamaged) {
 			copies = append(copies, restoredCopy{s, part, *holder.Source(id), holder, replacesDamaged})
 		}
 	}
 	return copies
 }
 
-// manifestWithSource returns the manifest of the backup with the given ID from the first repository in which it has the
-// source, or nil.
-func (p *Finder) manifestWithSource(backup, source string) *state.Backup {
+// ManifestOf returns the first readable manifest of a backup that holds a source, or nil. Any one does for the source "".
+func (p *Finder) ManifestOf(backup, source string) *state.Backup {
+	isWanted := func(b *state.Backup) bool {
+		return b.ID == backup && b.Problem == nil && (source == "" || b.Holds(source))
+	}
 	for _, r := range p.Cluster.Observed.Repositories {
-		b := lists.FindPointer(r.Backups, func(b *state.Backup) bool { return b.ID == backup && b.Holds(source) })
-		if b != nil {
+		if b := lists.FindPointer(r.Backups, isWanted); b != nil {
 			return b
 		}
 	}

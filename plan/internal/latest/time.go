@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -55,6 +56,11 @@ func (p *Finder) resolveTimeToBackupID() {
 	if len(unreached) > 0 {
 		byID := p.RestoreCommand(c.Backup.ID, p.In.Onto)
 		request.refusal = new(wal.Planner{Draft: p.Draft}.RefuseTime(goal, unreached[0], request.target, byID, replayed))
+		if undo, source := p.firstUndoAfter(c.Backup, unreached[0], request.target); undo != nil {
+			request.refusal.Remedy = "A restore has replaced it at " + words.Second(undo.TakenAt.UTC()) +
+				". To bring back every commit up to then: " + p.Offer(cmdline.PlanRestore(undo.ID, source)) +
+				". " + request.refusal.Remedy
+		}
 		return
 	}
 	p.In.Restore = c.Backup.ID
@@ -124,3 +130,20 @@ func (p *Finder) ResolvedTimeSummary() string { return p.timeRequest.summarySuff
 // TimeRefusal returns the unmet goal if no backup matches the time in -restore. It returns nil if a backup matches, or
 // if -restore is not a time.
 func (p *Finder) TimeRefusal() *cluster.Unmet { return p.timeRequest.refusal }
+
+// firstUndoAfter returns the oldest undo since a time with the source in which base has a database, and that source's ID.
+func (p *Finder) firstUndoAfter(base *state.Backup, database string, since time.Time) (undo *state.Backup, source string) {
+	source = lists.Find(base.Data, func(d state.BackupData) bool {
+		return slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Name == database })
+	}).ID()
+	for _, r := range p.Cluster.Observed.Repositories {
+		for i := range r.Backups {
+			b := &r.Backups[i]
+			isFirst := b.TakenAt.After(since) && (undo == nil || b.TakenAt.Before(undo.TakenAt))
+			if isFirst && b.IsUndo() && b.Problem == nil && b.Holds(source) {
+				undo = b
+			}
+		}
+	}
+	return undo, source
+}

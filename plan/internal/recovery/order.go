@@ -36,6 +36,7 @@ func (p *restoring) phases() []phase {
 	return slices.Concat([]phase{
 		p.prepareFromBackup,
 		p.takeover.protectAnonymousVolumes,
+		p.backUpForUndo,
 		p.holdTarget,
 		p.saveLeader,
 	}, p.takeover.clusterReplacementPhases(), p.takeover.rejoinPhases(), []phase{p.restoreApplications})

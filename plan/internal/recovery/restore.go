@@ -184,6 +184,8 @@ func (p *restoring) prepareFromBackup() {
 	}
 }
 
+func (p *restoring) backUpForUndo() { p.data.AddUndoOfSwarmRestore(p.candidate) }
+
 func (p *restoring) holdTarget() {
 	reason := "Stops %s's engine until the new cluster is made"
 	if p.takeover.newLeader.Fresh() {

@@ -99,6 +99,9 @@ func (p *clusterReplacement) planJoinTokenRotationIfNeeded() {
 // and other runs can't see this run's lock.
 func (p *clusterReplacement) planCopyOfOldManagerState(n *cluster.Node) {
 	r := p.Plan.Recovery
+	if p.Plan.MakesUndo() { // The undo has that state from before its services were stopped.
+		return
+	}
 	if p.In.AsOf != "" {
 		p.AddHazard(diag.NoSharedLock, 0, n.Declared.Name,
 			"The repositories are read-only (-as-of), so no safety copy is stored. "+

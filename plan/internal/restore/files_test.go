@@ -47,7 +47,7 @@ func TestSingleFilesArePlannedOrRefused(t *testing.T) {
 		c.edit(st, &b)
 		plantest.Keep(st, b)
 		p := plantest.PlanOf(t, plan.Input{Config: plantest.LoadText(t, plantest.HeldConfig(plantest.AllRungs)), State: st, Now: plantest.ObservedAt, Restore: b.ID, Only: []string{"volume.pgdata"}, Files: []string{c.path}})
-		if have := plantest.InLines(p); !strings.Contains(have, c.want) || len(p.Steps)+len(p.Unmet) != 1 {
+		if have := plantest.InLines(p); !strings.Contains(have, c.want) || len(plantest.StepsWithoutUndo(p))+len(p.Unmet) != 1 {
 			t.Errorf("%s: want %q alone:\n%s", c.path, c.want, have)
 		}
 	}

@@ -71,6 +71,9 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		len(postponed.Sources)+len(postponed.Containers) == len(r.Sources) &&
 		!slices.ContainsFunc(r.Waiting, func(name string) bool { return !slices.Contains(postponed.Services, name) })
 	switch {
+	case r.IsOfSwarm():
+		end("It was to restore the whole swarm, and has replaced nothing. Scales the waiting services back up")
+		return
 	case r.Rollback != nil && !r.Ending && !r.Declined && len(wanted) > 0:
 		p.AddUnmetGoal(*p.places.UnfinishedRollbackRefusal(goal, r, p.In.Exclude...))
 		return
@@ -92,6 +95,11 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	case len(wanted) == 0:
 		end("You excluded all its data. " +
 			"Scales the waiting services back up, with the current data, and deletes what was unpacked")
+		return
+	}
+	if mayReplaceData := r.Replace || len(r.Again) > 0; mayReplaceData && p.Plan.Undo != nil {
+		stuck(diag.LeftoverStuck, "Several data restores were interrupted. A plan continues only one that has an undo",
+			"Once this plan is applied, continue the next one: requeen apply")
 		return
 	}
 	c, why := p.finder.BackupByID(r.Backup)

@@ -128,7 +128,7 @@ func (p *Planner) PlanIndividualFilesRestore() {
 			p.AddUnmetGoal(*u)
 		} else if u := p.hosts.UnmetIfHelperBinaryMissing(goal,
 			p.Cluster.Membership.Node(p.Plan.Steps[len(p.Plan.Steps)-1].Node)); u != nil {
-			p.Plan.Steps = p.Plan.Steps[:0]
+			p.Plan.Steps, p.Plan.Undo = p.Plan.Steps[:0], nil
 			p.AddUnmetGoal(*u)
 		}
 	}
@@ -154,7 +154,7 @@ func (p *Planner) PlanRestOfInterruptedRestores() {
 		if slices.ContainsFunc(r.Sources, func(source string) bool { return !p.FlagsSelectPart(source) }) {
 			remedy = "This plan brings the nodes back first. After that, exclude the data again, " +
 				"or it will be restored: requeen apply " + cmdline.Exclude(p.In.Exclude...)
-		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 {
+		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 && !r.IsOfSwarm() {
 			backup := p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, r.Sources...)
 			remedy += " To restore the data now, without waiting for the nodes: " +
 				p.Offer(cmdline.PlanRestore(backup, r.Sources...))

@@ -18,7 +18,8 @@ func (p *ReplacementHostRestorer) MustPrecedePendingRestores() bool {
 		return false
 	}
 	hosts, awaited := p.joinedReplacementsLackingData()
-	if p.planner.pendingRecoveryRestore() != nil {
+	isOfSwarm := func(r *cluster.PendingRestore) bool { return r.IsOfSwarm() }
+	if p.planner.pendingRecoveryRestore() != nil || slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), isOfSwarm) {
 		hosts = append(hosts, p.joinableEmptyHosts()...)
 	}
 	if len(hosts) == 0 {

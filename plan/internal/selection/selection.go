@@ -54,7 +54,7 @@ func BackupHasMatchingPart(b *state.Backup, wanted func(id string) bool) bool {
 }
 
 // PartSwarm names the swarm itself among the parts of a backup.
-const PartSwarm = "swarm"
+const PartSwarm = state.SwarmPart
 
 // IsStackSelector reports whether a part has the form stack.NAME.
 func IsStackSelector(part string) bool { return strings.HasPrefix(part, "stack.") }

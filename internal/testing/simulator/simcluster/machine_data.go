@@ -203,7 +203,7 @@ func (l *login) ForgetData(ctx context.Context, r host.DataRestore) (isReplaced 
 	return isReplaced, err
 }
 
-// RestoreFiles adds the missing files. None is replaced, since a simulated file never changes.
+// RestoreFiles adds the missing files, and replaces those that differ. It sets none aside.
 func (l *login) RestoreFiles(ctx context.Context, r host.FilesRestore) (done host.FilesRestoreResult, err error) {
 	var archive bytes.Buffer
 	if err := r.WriteArchive(&archive); err != nil {
@@ -216,15 +216,29 @@ func (l *login) RestoreFiles(ctx context.Context, r host.FilesRestore) (done hos
 		m.beginRestore(state.HostRestore{ID: r.ID, Cluster: r.Cluster, Place: r.TargetDir, Phase: state.RestoreDone, IsPartial: true})
 		place := m.makeDirectory(r.TargetDir)
 		for name, file := range mustGet(unpack(&archive)).files() {
-			if place.find(name) != nil {
+			switch current := place.find(name); {
+			case current == nil:
+				done.Added++
+			case current.content == file.content:
 				done.Unchanged++
 				continue
+			default:
+				done.Replaced++
 			}
 			place.write(name, file.content).modified = file.modified
-			done.Added++
 		}
 	})
 	return done, err
+}
+
+// Edit has a task change the content of a file at the top of its first writable mount. It returns the former content.
+func (c *Cluster) Edit(t simulator.Task, name, content string) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	dir := c.host(t.Host).container(t.ID).data()
+	former := dir.find(name).content
+	dir.write(name, content)
+	return former
 }
 
 func (l *login) RemoveMountedAside(ctx context.Context, g host.Guard, _, dir string, _ host.MountedVolume) error {
