@@ -141,8 +141,10 @@ func (f *homeFinder) compareWithBackups(d serviceData, n *Node, isRestored bool)
 		HadNoBackedUpFiles: backsUpFilesWithoutDump(f.Declared, d.service),
 		AreBackupsUnlisted: f.history.repositoryOfUnlistableBlock() != "" && f.history.NewestCopy(d.sourceID, isGoodCopy) == nil,
 	}
-	if baseline == nil && f.hasLostDumpedDatabase(d, n, files) {
-		c.BackedUpFiles = state.Absent
+	if baseline == nil && isNewlyFilled(files) {
+		if dump := f.DumpOfFormerDirectory(d.service.Name, d.sourceID, n); dump != nil {
+			c.BackedUpFiles, c.BackedUpAt = state.Absent, dump.Data.TakenAt
+		}
 	}
 	isOfFormerDirectory := baseline != nil && baseline.Data.TakenAt.Before(n.directoryCreatedAt(d.sourceID))
 	if isOfFormerDirectory {

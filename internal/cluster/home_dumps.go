@@ -39,9 +39,7 @@ func (dh *DataHomes) holdsDatabaseOf(service, id string, n *Node) bool {
 	return a != nil && lists.Count(a.Mounts, MayHoldNodeLocalData) == 1
 }
 
-// hasLostDumpedDatabase reports whether a node's directory is newer than a dump of its database, and is no copy of the
-// former directory. files is nil if the directory was not listed.
-func (f *homeFinder) hasLostDumpedDatabase(d serviceData, n *Node, files *state.DirectoryFiles) bool {
-	isNew := files != nil && !files.IsCopied && !files.IsPartial
-	return isNew && f.DumpOfFormerDirectory(d.service.Name, d.sourceID, n) != nil
+// isNewlyFilled reports whether a directory is known to be no copy of an earlier one. files is nil if it was not listed.
+func isNewlyFilled(files *state.DirectoryFiles) bool {
+	return files != nil && !files.IsCopied && !files.IsPartial
 }

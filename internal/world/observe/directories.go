@@ -168,18 +168,18 @@ func replacesRecordedVolume(s *state.State, h *state.Host, d state.LocalDirector
 
 // backupEntriesThatMayContain returns the entries of all backups that may contain the volume or directory with the
 // given ID. That includes every declared source of the same kind, because a manifest does not record where a declared
-// source lies.
+// source lies, and the dumps of a service that has mounted it.
 func backupEntriesThatMayContain(s *state.State, id string) (copies []*state.BackupData) {
 	kind, name, _ := strings.Cut(id, ".")
 	subject := state.UnescapeSourceNameWithoutNode(name)
+	isMount := func(m state.DataMount) bool { return m.Kind() == kind && m.Source == subject }
 	for _, r := range s.Repositories {
 		for _, b := range r.Backups {
 			for i := range b.Data {
 				d := &b.Data[i]
-				if d.Kind != kind || d.Missing {
-					continue
-				}
-				if !d.Found || state.IsPathWithin(subject, state.UnescapeSourceNameWithoutNode(d.Name)) {
+				mayHaveFiles := d.Kind == kind && (!d.Found || state.IsPathWithin(subject, state.UnescapeSourceNameWithoutNode(d.Name)))
+				isItsDump := d.Dump != nil && slices.ContainsFunc(d.Dump.Mounts, isMount)
+				if !d.Missing && (mayHaveFiles || isItsDump) {
 					copies = append(copies, d)
 				}
 			}
