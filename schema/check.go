@@ -23,6 +23,7 @@ func (l *loader) check() {
 	for _, b := range l.cfg.Backups {
 		l.checkBackup(b, l.backupAt[b.Name])
 	}
+	l.checkCopyOf()
 	l.checkRecovery()
 	l.checkOneMachine()
 }

@@ -53,7 +53,7 @@ var clusterSpec = &blockSpec{
 		{name: "default_addr_pool_mask_length", typ: "number", def: asItIs + "; a new swarm has 24", doc: "The prefix length of those subnets.", effect: fixed,
 			misuse: []string{"more than 29, or less than the prefix length of a pool (10.0.0.0/8 if you give none)"}},
 	},
-	blocks: []*blockSpec{settingsSpec, maintenanceSpec},
+	blocks: []*blockSpec{settingsSpec, maintenanceSpec, copyOfSpec},
 	example: `cluster "prod" {
   autolock   = true
   unlock_key = env("PROD_UNLOCK_KEY")
@@ -105,6 +105,7 @@ func (l *loader) readClusterBlock(c *content) {
 	l.readNetwork(c, &out)
 	out.Settings = l.readSettings(c)
 	out.Maintenance = l.readMaintenance(c)
+	out.CopyOf = l.readCopyOf(c)
 	if l.cfg.Cluster.Name == "" {
 		l.cfg.Cluster = out
 	}

@@ -61,6 +61,7 @@ type Cluster struct {
 
 	Settings    Settings
 	Maintenance Maintenance `json:",omitzero"`
+	CopyOf      *CopyOf     `json:",omitempty"` // nil unless the cluster is a copy of another one
 
 	// How the engines take part; fixed when a swarm is made or joined.
 	ListenAddr                string // ADDRESS:PORT or INTERFACE:PORT
@@ -196,6 +197,8 @@ type Repository struct {
 	SurvivesHostLoss bool `json:",omitempty"`
 	// AsOf is set by the flag -as-of, and by no file: the repository is read as it was, and not written to.
 	AsOf string `json:"-"`
+	// IsReadOnly is set for the repository of a copy, which holds the history of the original.
+	IsReadOnly bool `json:",omitempty"`
 }
 
 // FromFollower as Backup.From leaves the choice of the manager to the planner.

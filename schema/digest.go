@@ -33,5 +33,10 @@ func (l *loader) digest() string {
 	for _, text := range keysOf(l.revealed) {
 		item("nonsensitive", "", text)
 	}
+	if copyOf := l.cfg.Cluster.CopyOf; copyOf != nil { // a saved plan must not run other scripts than were reviewed
+		for _, database := range keysOf(copyOf.SQL) {
+			item("sql", database, copyOf.SQL[database])
+		}
+	}
 	return hex.EncodeToString(h.Sum(nil))
 }

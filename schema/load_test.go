@@ -57,6 +57,9 @@ func forget(c *Config) {
 	c.Outside = Outside{}
 	none := Config{}.Cluster.Range
 	c.Cluster.Range, c.Cluster.Settings.Range = none, none
+	if c.IsCopy() {
+		c.Cluster.CopyOf.Range = none
+	}
 	if c.Recovery != nil {
 		c.Recovery.Range = none
 	}

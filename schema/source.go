@@ -104,6 +104,7 @@ func (w *sourceWriter) cluster(c *Cluster, keyVariable string) {
 	w.number("default_addr_pool_mask_length", int64(c.DefaultAddrPoolMaskLength))
 	w.nested("settings", w.settings(&c.Settings))
 	w.nested("maintenance", w.maintenance(&c.Maintenance))
+	w.nested("copy_of", w.copyOf(c.CopyOf))
 	w.end()
 }
 
