@@ -50,8 +50,11 @@ func (c *Config) WALBackup(database string) *Backup {
 	return nil
 }
 
-// StoresWALIn reports whether any backup block stores WAL in a repository.
+// StoresWALIn reports whether any backup block stores WAL in a repository. The original of a copy may do so.
 func (c *Config) StoresWALIn(repository string) bool {
+	if c.IsCopy() {
+		return true
+	}
 	return slices.ContainsFunc(c.Backups, func(b Backup) bool { return b.PointInTime != nil && b.HasPlace(repository) })
 }
 

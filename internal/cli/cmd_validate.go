@@ -44,7 +44,7 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 				defer stop()
 				found = a.backups.CheckRepositories(ctx, cfg)
 				for i, r := range found {
-					if r.Usable {
+					if r.Usable && !r.IsReadOnly {
 						safety := a.schedule.ProbeSafety(ctx, cfg, r.Name)
 						found[i].Safety = &safety
 					}

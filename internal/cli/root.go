@@ -164,6 +164,7 @@ If the swarm is lost: requeen explain recovery`,
 		if cmd.Flags().Lookup("as-of") == nil || a.AsOf != "" {
 			a.ArgsForAsOfSuggestion = nil
 		}
+		a.CommandRefusedByCopies = nameIfRefusedByCopies(cmd)
 		if err := a.applyChdirFlag(); err != nil {
 			return err
 		}

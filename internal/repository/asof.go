@@ -10,7 +10,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -23,45 +22,28 @@ import (
 // repository's current content, which may include backups that an intruder has made.
 const AsOfEmptyView = "none"
 
-// errAsOfIsReadOnly is the error for any attempt to change a repository that was opened with -as-of.
-var errAsOfIsReadOnly = repoerr.Plain("-as-of is read-only", "run it without -as-of", syscall.EROFS)
-
 // urlWithAsOf returns the URL that identifies the repository in caches. It includes AsOf, so that different points in
 // time are cached separately.
 func (o Options) urlWithAsOf() string { return strings.TrimSuffix(o.URL+"#"+o.AsOf, "#") }
 
-// readOnlyAsOfStore is a read-only view of a store at an earlier time, which comes from a file system snapshot or from a
-// bucket's object versions. It hides the lock. It implements none of the optional store interfaces, so no host can
-// bypass it and read the current objects.
-type readOnlyAsOfStore struct {
+// asOfStore is a view of a store at an earlier time, which comes from a file system snapshot or from a bucket's object
+// versions. It implements none of the optional store interfaces, so no host can bypass it and read the current objects.
+type asOfStore struct {
 	store.Store
 	opts Options
 }
 
-// newAsOfStore returns the read-only view that o.AsOf selects. If that is the path of a file system snapshot, live must
+// newAsOfStore returns the view that o.AsOf selects. If that is the path of a file system snapshot, live must
 // already point to it.
 func newAsOfStore(live store.Store, o Options) store.Store {
 	if path.IsAbs(o.AsOf) {
-		return readOnlyAsOfStore{live, o}
+		return asOfStore{live, o}
 	}
 	at, _ := time.Parse(time.RFC3339, o.AsOf)
-	return readOnlyAsOfStore{bucketVersionsStore{live, o, at}, o}
+	return asOfStore{bucketVersionsStore{live, o, at}, o}
 }
 
-func (readOnlyAsOfStore) Create(context.Context, string) (store.Writer, error) {
-	return nil, errAsOfIsReadOnly
-}
-func (readOnlyAsOfStore) CreateOnce(context.Context, string, []byte) error { return errAsOfIsReadOnly }
-func (readOnlyAsOfStore) Remove(context.Context, string) error             { return errAsOfIsReadOnly }
-func (readOnlyAsOfStore) SyncDirectory(context.Context, string) error      { return errAsOfIsReadOnly }
-func (readOnlyAsOfStore) RemoveEmptyDirectory(context.Context, string) error {
-	return errAsOfIsReadOnly
-}
-
-func (p readOnlyAsOfStore) List(ctx context.Context, prefix string) ([]store.Object, error) {
-	if prefix == p.opts.Cluster+"/"+layout.LockDir+"/" {
-		return nil, nil
-	}
+func (p asOfStore) List(ctx context.Context, prefix string) ([]store.Object, error) {
 	objects, err := p.Store.List(ctx, prefix)
 	isManifest := func(o store.Object) bool { return path.Base(o.Key) == layout.ManifestName }
 	if err == nil && prefix == p.opts.Cluster+"/" && !slices.ContainsFunc(objects, isManifest) {

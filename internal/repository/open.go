@@ -29,6 +29,8 @@ type Options struct {
 	OpenStore store.Opener
 	// AsOf opens the repository as it was, only to read: a time in RFC 3339, a snapshot's absolute path, or AsOfEmptyView.
 	AsOf string
+	// IsOfOriginal opens the repository for a copy of Cluster, which must change nothing in it.
+	IsOfOriginal bool
 
 	// Recipients are whom new backups are encrypted to; Plaintext instead of
 	// them stores backups in clear. Neither is needed to list and read.

@@ -27,8 +27,8 @@ var errManifestFromOtherVersion = errors.New("it was written by another version 
 // results in a note next to the manifest, before it reads the manifest for rewriting. After writing it lists the notes,
 // and if there is a new one, it writes the manifest again with that note's results.
 func (r *Repository) updateManifestCheckResults(ctx context.Context, id string, change func(*state.Backup) bool) error {
-	if r.opts.AsOf != "" {
-		return errAsOfIsReadOnly
+	if err := r.opts.writeRefusal(); err != nil {
+		return err
 	}
 	w := manifestChecksUpdate{repo: r, backupID: id, change: change}
 	again, err := w.writeNoteIfChanged(ctx)

@@ -18,7 +18,7 @@ type safetyProber interface {
 // unknown if the storage has no such test.
 func (r *Repository) ProbeDeletionProtection(ctx context.Context) state.Safety {
 	prober, ok := store.As[safetyProber](r.store)
-	if !ok || r.opts.AsOf != "" { // the test writes an object, which -as-of forbids
+	if !ok {
 		return state.Safety{Result: state.SafetyUnknown}
 	}
 	return prober.ProbeSafety(ctx, r.cluster+"/.requeen-versions", r.cluster+"/", r.cluster+layout.ResticDirSuffix+"/")

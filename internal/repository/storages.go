@@ -46,12 +46,12 @@ func openStore(o Options) (store.Store, error) {
 	}
 	s := open(store.Options{
 		URL: u, RedactedURL: redactURL(o.URL), SeenRepositoriesDir: o.Seen,
-		WillStoreNoBackup: o.NoNewBackups, RetryBusyListings: o.Patient,
+		WillStoreNoBackup: o.NoNewBackups || o.IsOfOriginal, RetryBusyListings: o.Patient,
 	})
 	if o.AsOf != "" {
 		s = newAsOfStore(s, o)
 	}
-	return s, nil
+	return o.guardAgainstWrites(s), nil
 }
 
 // redactURL returns a URL without anything that may be a credential: the user information except for an SFTP user name,

@@ -14,6 +14,8 @@ type Repository struct {
 	Problem *Problem `json:"problem,omitempty"`
 	Backups []Backup `json:"backups"` // of this cluster's label, newest first
 	Lock    *Lock    `json:"lock,omitempty"`
+	// IsReadOnly is set in the observation of a copy. The backups are then those of its original, and Lock is nil.
+	IsReadOnly bool `json:"read_only,omitempty"`
 	// FirstUse is set while nothing was ever stored in a file:// repository.
 	FirstUse *FirstUse `json:"first_use,omitempty"`
 	// Share identifies the network share that holds a file:// repository, as LocalPath.Server does. It is only observed

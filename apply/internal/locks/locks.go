@@ -88,7 +88,7 @@ func (r *Set) Take(ctx context.Context) (repository string, err error) {
 		return "", err
 	}
 	names := r.repositories()
-	if r.cluster == nil && r.Progress.Shapes() && len(names) == 0 {
+	if r.cluster == nil && r.Progress.Shapes() && len(r.LatestObservation.Repositories) == 0 {
 		r.Emit(ports.Event{Type: ports.Note, Text: "Running without a shared lock, because there is no repository. " +
 			"Make sure that nobody else runs requeen"})
 	}

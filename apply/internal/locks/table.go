@@ -92,7 +92,8 @@ func requiredLocks(p *document.Plan, run *progress.Tracker, at lockDecisionInput
 //
 // Steps that change the cluster's shape use no repository but lock every declared one, because they may leave the
 // swarm without a leader for a moment, and a recovery must not begin then. Steps that begin while no manager answers
-// lock every reachable one, since nothing else makes them visible to another run.
+// lock every reachable one, since nothing else makes them visible to another run. A copy never locks the
+// repository of its original.
 func repositoriesToLock(p *document.Plan, run *progress.Tracker, at lockDecisionInputs) []string {
 	names := map[string]bool{}
 	for _, s := range p.Steps {
@@ -105,6 +106,9 @@ func repositoriesToLock(p *document.Plan, run *progress.Tracker, at lockDecision
 	for _, repo := range at.repositories {
 		if locksAll || (locksPresent && repo.Looked == state.Present) {
 			names[repo.Name] = true
+		}
+		if repo.IsReadOnly {
+			delete(names, repo.Name)
 		}
 	}
 	delete(names, "")

@@ -32,6 +32,8 @@ type RepositoryCheck struct {
 	Problem             *state.Problem  `json:"problem,omitempty"`
 	FirstUse            *state.FirstUse `json:"first_use,omitempty"`
 	NoConditionalWrites bool            `json:"no_conditional_writes,omitempty"`
+	// IsReadOnly is set for a copy. Backups then counts those of its original.
+	IsReadOnly bool `json:"read_only,omitempty"`
 	// Safety is what the credentials of this machine can destroy. A schedule may have others.
 	Safety *state.Safety `json:"safety_from_here,omitempty"`
 }
@@ -42,11 +44,11 @@ func (s *Commands) CheckRepositories(ctx context.Context, cfg *schema.Config) []
 	journal := s.JournalRoot()
 	var list []RepositoryCheck
 	for _, r := range observe.Repositories(ctx, cfg, observe.Options{Now: s.Now, OpenStore: s.OpenRepositoryStorage, SeenRepositories: catalog.SeenRepositoriesDir(journal), TryLocks: true}) {
-		if r.Looked == state.Present && r.Problem == nil {
+		if r.Looked == state.Present && r.Problem == nil && !r.IsReadOnly {
 			r.Problem = s.tryStore(ctx, cfg, r.Name, journal)
 		}
 		list = append(list, RepositoryCheck{Name: r.Name, URL: r.URL, Usable: r.Looked == state.Present && r.Problem == nil, Backups: len(r.Backups),
-			Problem: r.Problem, FirstUse: r.FirstUse, NoConditionalWrites: r.NoConditionalWrites})
+			Problem: r.Problem, FirstUse: r.FirstUse, NoConditionalWrites: r.NoConditionalWrites, IsReadOnly: r.IsReadOnly})
 	}
 	return list
 }
@@ -112,6 +114,9 @@ func beginsOnRoot(repository string, first *state.FirstUse) diag.Diagnostic {
 // Summary returns a line for a repository that can be used.
 func (r RepositoryCheck) Summary() string {
 	switch {
+	case r.IsReadOnly:
+		return fmt.Sprintf("Repository %q (%s) can be read; it has %s of the original.", r.Name, r.URL,
+			words.Count(r.Backups, "backup", "backups"))
 	case r.FirstUse != nil: // of a file:// repository alone
 		return fmt.Sprintf("Repository %q (%s) works; nothing was ever stored there. "+
 			"If you expect backups, check the URL, and check that the disk or share is mounted.", r.Name, r.URL)

@@ -43,7 +43,7 @@ func (o Catalog) RepositoriesInConfigOrder() (list []*repository.Repository) {
 // RepositoryOptions returns the options for opening a declared repository. journal is the directory in which this
 // machine keeps the journals of runs and its records of the repositories that it has seen.
 func RepositoryOptions(cfg *schema.Config, r schema.Repository, journal string) repository.Options {
-	return repository.Options{Name: r.Name, URL: r.URL, AsOf: r.AsOf, Cluster: cfg.Cluster.Name,
+	return repository.Options{Name: r.Name, URL: r.URL, AsOf: r.AsOf, Cluster: cfg.HistoryName(), IsOfOriginal: r.IsReadOnly,
 		Recipients: r.Recipients, Plaintext: r.Plaintext, IdentityFile: r.Identity,
 		VerifyKeys: r.VerifyKeys, SignKey: signKey(r), Seen: SeenRepositoriesDir(journal)}
 }

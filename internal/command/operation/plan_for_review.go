@@ -65,6 +65,9 @@ func pinBackupsUntilPlanExpires(ctx context.Context, ws *workspace.Workspace, p 
 	if p.BegunUntil().IsZero() || p.AsOf != "" || seen == nil { // no removal changes the past
 		return nil
 	}
+	if ws.Config().IsCopy() { // it writes nothing to the repository
+		return nil
+	}
 	for _, id := range workspace.BackupIDsRestoredByPlan(p) {
 		isPinned, err := pinBackupCopiesUntilExpiry(ctx, ws, p, seen, id)
 		switch {

@@ -53,6 +53,9 @@ func As[T any](s Store) (T, bool) {
 	if l, ok := s.(logged); ok {
 		s = l.Store
 	}
+	if view, ok := s.(readOnly); ok && onlyReads[T]() {
+		s = view.Store
+	}
 	optional, ok := s.(T)
 	return optional, ok
 }

@@ -46,6 +46,9 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 	wg.Wait()
 	defer closeEngines(rows)
 	l.patiently(ctx, rows)
+	if err := checkNoHostIsOfOriginal(cfg, hostsOf(rows), s.Repositories); err != nil {
+		return nil, err
+	}
 	l.remembered(ctx, rows, s.Repositories)
 	slices.SortFunc(rows, byName)
 	s.Swarm, s.SwarmProblem = l.swarm(ctx, rows)

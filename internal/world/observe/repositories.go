@@ -16,7 +16,7 @@ import (
 
 // repository lists one repository and reads its lock, within its time-out.
 func (l *look) repository(parent context.Context, d schema.Repository) state.Repository {
-	r := state.Repository{Name: d.Name, URL: bare(d.URL), Backups: []state.Backup{}}
+	r := state.Repository{Name: d.Name, URL: bare(d.URL), Backups: []state.Backup{}, IsReadOnly: d.IsReadOnly}
 	ctx, cancel := bounded(parent, l.o.RepositoryTimeout)
 	defer cancel()
 	got, err := within(ctx, func(ctx context.Context) (state.Repository, error) { return l.list(ctx, d) })
@@ -53,7 +53,7 @@ func (l *look) usage(parent context.Context, d schema.Repository) *state.Usage {
 	ctx, cancel := bounded(parent, min(usageTime, l.o.RepositoryTimeout))
 	defer cancel()
 	usage, _ := within(ctx, func(ctx context.Context) (*state.Usage, error) {
-		repository, err := l.ports.repository(ctx, l.cfg.Cluster.Name, d, l.o)
+		repository, err := l.ports.repository(ctx, l.cfg.HistoryName(), d, l.o)
 		if err != nil {
 			return nil, err
 		}
@@ -66,7 +66,7 @@ func (l *look) usage(parent context.Context, d schema.Repository) *state.Usage {
 // list gives what it got to know even where it fails: backups whose lock can't
 // be read are listed all the same.
 func (l *look) list(ctx context.Context, d schema.Repository) (r state.Repository, err error) {
-	repository, err := l.ports.repository(ctx, l.cfg.Cluster.Name, d, l.o)
+	repository, err := l.ports.repository(ctx, l.cfg.HistoryName(), d, l.o)
 	if err != nil {
 		return r, err
 	}
@@ -89,7 +89,7 @@ func (l *look) list(ctx context.Context, d schema.Repository) (r state.Repositor
 	if l.o.Storage { // only a verdict needs them
 		r.Proofs, _ = repository.Proofs(ctx) // an error must stop no backup and no restore; the next drill reports it
 	}
-	if r.FirstUse, err = repository.FirstUse(); err != nil || !l.o.TryLocks {
+	if r.FirstUse, err = repository.FirstUse(); err != nil || !l.o.TryLocks || d.IsReadOnly {
 		return r, err
 	}
 	r.NoConditionalWrites, err = repository.NoConditionalWrites(ctx)

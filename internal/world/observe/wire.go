@@ -79,7 +79,7 @@ func (w wiredHost) Probe(ctx context.Context, what probe) (facts, error) {
 
 func openRepository(ctx context.Context, cluster string, d schema.Repository, o Options) (repositoryAPI, error) {
 	r, err := repository.Open(ctx, repository.Options{
-		Name: d.Name, URL: d.URL, AsOf: d.AsOf, Cluster: cluster,
+		Name: d.Name, URL: d.URL, AsOf: d.AsOf, Cluster: cluster, IsOfOriginal: d.IsReadOnly,
 		Recipients: d.Recipients, Plaintext: d.Plaintext, IdentityFile: d.Identity,
 		VerifyKeys: d.VerifyKeys, Seen: o.SeenRepositories, Manifests: o.Manifests, Upkeep: o.Upkeep, OpenStore: o.OpenStore,
 	})

@@ -25,7 +25,7 @@ func (a *activeRun) noteRestores(ctx context.Context, seen *state.State, done *d
 	}
 	for _, declared := range a.ws.Config().Repositories {
 		listed := seen.Repository(declared.Name)
-		if listed == nil || len(listed.Backups) == 0 {
+		if listed == nil || declared.IsReadOnly || len(listed.Backups) == 0 {
 			continue
 		}
 		if err := a.storeRestoreNotes(ctx, declared, notes, listed.Backups[len(listed.Backups)-1].TakenAt); err != nil {

@@ -82,6 +82,9 @@ func LockClusterAndRepositories(
 		locks, token = append(locks, clusterLock), clusterLock.Number()
 	}
 	for _, name := range request.Repositories {
+		if ws.Config().IsCopy() { // it never locks the repository of its original
+			break
+		}
 		held, err := locker.Lock(ctx, name, request.RunDescription, token)
 		switch {
 		case err == nil:

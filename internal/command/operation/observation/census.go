@@ -73,7 +73,7 @@ func (c *VanishedBackupDetector) keepRules() census.Rules {
 func (c *VanishedBackupDetector) readSavedBackupLists() map[string]census.History {
 	saved := map[string]census.History{}
 	for _, r := range c.ws.Config().Repositories {
-		if r.AsOf == "" && c.ws.BackupBeingDrilled() == nil {
+		if r.AsOf == "" && !r.IsReadOnly && c.ws.BackupBeingDrilled() == nil {
 			saved[r.Name] = c.readBackupListOrCopy(r.Name)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/command/operation/asked"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
@@ -161,6 +162,19 @@ func (r Request) ValidateFlags(noLock bool) error {
 	return nil
 }
 
+// flagThatNeedsOwnBackups returns a flag of the request that makes a backup or serves a schedule, or "".
+func (r Request) flagThatNeedsOwnBackups() string {
+	switch {
+	case r.Backup:
+		return "-backup"
+	case r.CutOver:
+		return "-cut-over"
+	case r.ReplaceCredentials:
+		return "-replace-credentials"
+	}
+	return ""
+}
+
 func flagError(summary, detail, remedy string) error {
 	return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
 }
@@ -172,6 +186,9 @@ func (r Request) targetsBackup() bool {
 // ValidateNamesAndNormalizeTargets returns an error for a node or backup that the configuration does not declare. It
 // rewrites the elements of Targets that are written as Terraform addresses.
 func (r Request) ValidateNamesAndNormalizeTargets(cfg *schema.Config) error {
+	if flag := r.flagThatNeedsOwnBackups(); flag != "" && cfg.IsCopy() {
+		return workspace.NotOnCopyError(cfg, flag)
+	}
 	if managers := ManagerNames(cfg); r.Onto != "" && !slices.Contains(managers, r.Onto) {
 		return flagError(fmt.Sprintf("There is no manager %q", r.Onto),
 			"-onto needs a manager from the configuration. requeen contacted nothing.",

@@ -33,6 +33,9 @@ type Options struct {
 	AutoApprove         bool           // skips the question, but approves no destructive step
 	JSON                bool
 
+	// CommandRefusedByCopies is the name of the running command if it needs the cluster's own backups, and otherwise "".
+	CommandRefusedByCopies string
+
 	// LintConfig returns warnings that Load prints with those of the configuration. It may be nil.
 	LintConfig func(*schema.Config) diag.Diagnostics
 }

@@ -76,6 +76,9 @@ func (w *Workspace) LoadConfigOnce(environ ...string) error {
 	if ds.HasErrors() {
 		return ds
 	}
+	if w.CommandRefusedByCopies != "" && cfg.IsCopy() {
+		return NotOnCopyError(cfg, "requeen "+w.CommandRefusedByCopies)
+	}
 	for i := range cfg.Repositories {
 		if r := &cfg.Repositories[i]; w.IdentityFileOverride != "" && !r.Plaintext {
 			r.Identity, r.IsIdentityUnset = w.IdentityFileOverride, false
