@@ -29,6 +29,7 @@ var Guides = []Guide{
 	{"one-file", "Find a file in the backups, and put it back", section(restoreData, "Restore a single file")},
 	{"maintenance", "Reboot hosts and upgrade Docker", maintenance},
 	{"move", "Move to another server", move},
+	{"staging", "Run a copy of a cluster, for staging or as a trial", staging},
 	{"import", "Restore a backup that was made without requeen",
 		section(restoreByHand, "Import a backup made without requeen")},
 	{"restore-by-hand", "Restore a backup where requeen can't run", restoreByHand},
@@ -73,6 +74,8 @@ var (
 	maintenance string
 	//go:embed how-to/move.md
 	move string
+	//go:embed how-to/staging.md
+	staging string
 	//go:embed how-to/restore-by-hand.md
 	restoreByHand string
 	//go:embed how-to/protect-bucket.md

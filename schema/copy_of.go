@@ -43,21 +43,21 @@ const databasePrefix = "database."
 
 var copyOfSpec = &blockSpec{
 	name: "copy_of", count: "at most one",
-	doc: "Makes this cluster a copy of another one, such as a staging system. `apply` restores it from the " +
-		"original's backups, and writes nothing to their repository.",
+	doc: "Makes this cluster [a copy of another one](../how-to/staging.md), such as a staging system. `apply` " +
+		"restores it from the original's backups, and writes nothing to their repository.",
 	misuse: []string{"a `backup` block, or a second `repository` block, in the same configuration", "`id` in the cluster block",
 		"a node that declares a move"},
 	attrs: []attrSpec{
 		{name: "cluster", typ: "string", required: true, doc: "The name of the original cluster.",
 			misuse: []string{"this cluster's own name"}},
 		{name: "repository", typ: "string", required: true,
-			doc:    "The name of the `repository` block that holds the original's backups.",
+			doc:    "The name of the `repository` block that holds the original's backups. It needs no recipients.",
 			misuse: []string{"a repository that is not declared"}},
 		{name: "applications", typ: "list of strings", def: "all",
 			doc:    "The applications that the copy runs, such as `shop`.",
 			misuse: []string{"an empty list", "a duplicate name", "a pattern"}},
 		{name: "sql", typ: "map of strings", secret: true,
-			doc: "A script for each database, such as `{ \"database.shop_db\" = file(\"mask.sql\") }`. It runs in " +
+			doc: "A `psql` script for each PostgreSQL database, such as `{ \"database.shop_db\" = file(\"mask.sql\") }`. It runs in " +
 				"the restored database before any other service starts.",
 			misuse: []string{"a key that does not begin with `database.`", "an empty script"}},
 		{name: "secrets", typ: "map of strings", secret: true,

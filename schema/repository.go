@@ -84,7 +84,7 @@ func (l *loader) readRecipients(c *content, r *Repository) {
 		l.err(rec.at, "No recipients", "The list is empty, so nobody could decrypt the backups.", remedy)
 	case rec.present && plain.val:
 		l.err(plain.at, "Both recipients and plaintext", "A repository can't be both encrypted and unencrypted.", "Keep one of the two.")
-	case !rec.present && !plain.val:
+	case !rec.present && !plain.val && !l.cfg.IsCopy():
 		l.err(c.def, "Neither recipients nor plaintext", fmt.Sprintf("%s does not say which keys its backups are encrypted for.", c.title()), remedy)
 	}
 	seen := map[string]bool{}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/command/backup"
 	"github.com/requeen/requeen/schema"
 )
@@ -19,7 +20,7 @@ import (
 func newBackupGetCommand(a *app) *cobra.Command {
 	var opts backup.GetOptions
 	var config bool
-	var hosts []string
+	var hosts, only []string
 	cmd := &cobra.Command{
 		Use:   "get -config -out DIR [ID|latest]",
 		Short: "Get the configuration files out of a backup",
@@ -42,10 +43,16 @@ directories are written to outside/. A file that file() reads is in the backup i
 nonsensitive() covers all of it and it contains no key. requeen lists the files that are
 missing.
 
+With -as, it writes the configuration of a copy instead, such as a staging system or a trial.
+A copy is a cluster of its own on the hosts of -host, and only reads the repository. -only
+selects its applications. See: requeen explain staging
+
 To restore the swarm itself: requeen plan -restore=latest`,
 		Example: `  requeen backup get -config -out prod -url file:///mnt/nas/swarm-backups -identity requeen-identity.txt
   requeen backup get -config -out prod -url s3://my-bucket/swarm -identity key.txt \
-      -host m1=ssh://root@10.0.0.21 -host w1=ssh://ubuntu@10.0.0.22`,
+      -host m1=ssh://root@10.0.0.21 -host w1=ssh://ubuntu@10.0.0.22
+  requeen backup get -config -as staging -only=application.shop -out staging \
+      -url s3://my-bucket/swarm -identity key.txt -host m1=ssh://root@10.0.1.5`,
 		Args: cobra.MaximumNArgs(1), ValidArgsFunction: completeLatest,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.validateGetFlags(opts, config); err != nil {
@@ -53,6 +60,9 @@ To restore the swarm itself: requeen plan -restore=latest`,
 			}
 			var err error
 			if opts.Hosts, err = parseHostFlags(hosts); err != nil {
+				return err
+			}
+			if opts.Applications, err = parseCopyFlags(opts, only); err != nil {
 				return err
 			}
 			return a.backups.GetConfig(cmd.Context(), opts, append(args, "latest")[0])
@@ -71,7 +81,37 @@ To restore the swarm itself: requeen plan -restore=latest`,
 	cmd.Flags().StringArrayVar(&hosts, "host", nil,
 		"assign a new host to a node, as `NODE=HOST`: m1=ssh://USER@ADDRESS, or w1=m1 to use another node's host; "+
 			"may be repeated")
+	cmd.Flags().StringVar(&opts.As, "as", "", "write the configuration of a copy with the cluster name `NAME`")
+	cmd.Flags().StringSliceVar(&only, "only", nil,
+		"with -as: copy only these `APPLICATIONS`, each written as application.NAME")
 	return cmd
+}
+
+// parseCopyFlags validates -as with the flags that it needs, and returns the names of the applications in -only.
+func parseCopyFlags(opts backup.GetOptions, only []string) (applications []string, err error) {
+	refuse := func(summary, remedy string) error {
+		return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: "Nothing was done.", Remedy: remedy}
+	}
+	hasHost := slices.ContainsFunc(opts.Hosts, func(h schema.NewHost) bool { return h.Successor == "" })
+	switch {
+	case opts.As == "" && len(only) > 0:
+		return nil, refuse("-only needs -as", "to make a copy with these applications, add -as NAME")
+	case opts.As == "":
+		return nil, nil
+	case !schema.IsName(opts.As):
+		return nil, refuse("-as is not a valid cluster name", "use letters, digits and hyphens, such as -as staging")
+	case !hasHost:
+		return nil, refuse("A copy needs a host of its own", "name an empty host: -host m1=ssh://root@ADDRESS")
+	}
+	for _, part := range only {
+		name, isApplication := strings.CutPrefix(part, "application.")
+		if !isApplication || !schema.IsApplicationName(name) {
+			return nil, refuse(fmt.Sprintf("%q in -only is not one application", part),
+				"name whole applications, such as -only=application.shop")
+		}
+		applications = append(applications, name)
+	}
+	return lists.SortedUnique(applications), nil
 }
 
 // validateGetFlags returns an error if a required flag of backup get is missing, or if its flags conflict.

@@ -30,8 +30,9 @@ func ChooserWithoutHosts(cfg *schema.Config, listed []state.Repository, now time
 			}
 		}
 	}
-	backups := lineage.NewSelector(LineageInput(cfg, cmp.Or(cfg.Cluster.ID, newest.SwarmID), repositories, now), nil)
-	return NewChooser(cfg, &state.State{Repositories: listed}, backups)
+	in := LineageInput(cfg, cmp.Or(cfg.Cluster.ID, newest.SwarmID), repositories, now)
+	in.Cluster = cfg.HistoryName()
+	return NewChooser(cfg, &state.State{Repositories: listed}, lineage.NewSelector(in, nil))
 }
 
 // Choose returns the best copy among the swarm's backups, including partial ones, in the repositories that a block names.

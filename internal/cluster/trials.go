@@ -2,9 +2,7 @@ package cluster
 
 import (
 	"slices"
-	"strings"
 
-	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
@@ -43,13 +41,7 @@ func (c *Cluster) NewerBackupByClonedSwarm() (newest *state.Backup) {
 	return newest
 }
 
-// RunningOldManagersAdvice returns advice on how to move to new hosts, or test a recovery on them, while undeclared managers
-// still run at the addresses.
-func RunningOldManagersAdvice(addresses []string) string {
-	routes := lists.Map(addresses, func(address string) string {
-		return "ip route add unreachable " + state.HostOf(address)
-	})
-	return "To move from a running server, declare its node too, " +
-		"list it in the new node's replaces attribute, and use requeen apply -cut-over. " +
-		"For a trial restore while it keeps running, first run on each new host: " + strings.Join(routes, "; ")
-}
+// RunningOldManagersAdvice says how to move to new hosts, or to try a restore on them, while the old managers still run.
+const RunningOldManagersAdvice = "To move from a running server, declare its node too, " +
+	"list it in the new node's replaces attribute, and use requeen apply -cut-over. " +
+	"For a trial or a staging system beside it, make a copy with backup get -as instead: requeen explain staging"

@@ -130,19 +130,16 @@ func (t *task) oldManagerProbeRequests() []ports.Operation {
 // answeringOldManagersRemedy returns the remedy for old managers that still answer. A new plan helps only if they are declared,
 // so that it can observe them.
 func (r *Runner) answeringOldManagersRemedy(heard []ports.Hearing) string {
-	var undeclared []string
-	for _, h := range heard {
-		undeclared = lists.AppendIfAbsent(undeclared, lists.Filter(h.Answers, func(address string) bool {
-			return !slices.ContainsFunc(r.Plan.Recovery.Unfenced, func(u document.Unfenced) bool {
-				return u.Address == address && u.Node != ""
-			})
-		})...)
+	isUndeclared := func(address string) bool {
+		return !slices.ContainsFunc(r.Plan.Recovery.Unfenced, func(u document.Unfenced) bool {
+			return u.Address == address && u.Node != ""
+		})
 	}
-	if len(undeclared) == 0 {
+	if !slices.ContainsFunc(heard, func(h ports.Hearing) bool { return slices.ContainsFunc(h.Answers, isUndeclared) }) {
 		return "Plan again. With that manager back, the quorum may be back too."
 	}
 	return "If that manager belongs to this swarm, declare it and plan again. " +
-		"If it is to be replaced, switch it off. " + cluster.RunningOldManagersAdvice(undeclared)
+		"If it is to be replaced, switch it off. " + cluster.RunningOldManagersAdvice
 }
 
 // describeAnsweringOldManagers returns a message that names the old managers that answer and the nodes that hear them, or "" if

@@ -34,9 +34,12 @@ type GetOptions struct {
 	URL, Identity, Cluster string
 	VerifyKeys             []string
 	Hosts                  []schema.NewHost
+	// As is the name of a copy, whose configuration is written instead of the backup's. Hosts must then have a host.
+	As           string
+	Applications []string // the copy's applications; nil for all
 }
 
-// GetConfig writes the configuration files of a backup into a directory.
+// GetConfig writes the configuration files of a backup, or those of a copy of its cluster, into a directory.
 func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) error {
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
@@ -78,7 +81,14 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 		return err
 	}
 	files, missing := schema.SplitStored(stored)
-	changes, err := relocate(files, opts)
+	var changes []string
+	if opts.As == "" {
+		changes, err = relocate(files, opts)
+	} else {
+		var file schema.File
+		file, err = copyConfigFile(opts, b, open.Config.Repository(repo.Name()))
+		files, missing, changes = []schema.File{file}, nil, notesOnCopy(opts, b)
+	}
 	if err != nil {
 		return err
 	}
@@ -94,7 +104,11 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 			Missing []string `json:"missing,omitempty"`
 		}{b.ID, opts.Out, names, missing})
 	}
-	s.PrintfWrappedUnlessJSON("Wrote the configuration of backup %s (%s, cluster %s) to %s:\n", b.ID, words.Time(b.TakenAt), terminal.PrintableText(b.Cluster), opts.Out)
+	subject := fmt.Sprintf("backup %s (%s, cluster %s)", b.ID, words.Time(b.TakenAt), terminal.PrintableText(b.Cluster))
+	if opts.As != "" {
+		subject = "a copy"
+	}
+	s.PrintfWrappedUnlessJSON("Wrote the configuration of %s to %s:\n", subject, opts.Out)
 	for _, name := range names {
 		fmt.Fprintf(s.Out, "  %s\n", terminal.PrintableText(name))
 	}
@@ -107,11 +121,15 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 	for _, name := range missing {
 		s.PrintfUnlessJSON("  %s\n", terminal.PrintableText(name))
 	}
-	s.showNextAfterGet(opts, names)
+	if opts.As != "" && id != cmdline.Latest {
+		id = b.ID
+	}
+	s.showNextAfterGet(opts, names, id)
 	return nil
 }
 
-func (s *Commands) showNextAfterGet(opts GetOptions, files []string) {
+// showNextAfterGet prints the command that uses the written files. id is the backup that a copy begins with.
+func (s *Commands) showNextAfterGet(opts GetOptions, files []string, id string) {
 	flags := workspace.AsOfFlagSuffix(s.AsOf)
 	varFiles := lists.Filter(files, schema.NeedsVarFileFlag)
 	if len(varFiles) > 1 {
@@ -122,7 +140,12 @@ func (s *Commands) showNextAfterGet(opts GetOptions, files []string) {
 		flags += " -var-file " + terminal.PrintableText(words.Argument(name))
 	}
 	next := "status" + flags
-	if len(opts.Hosts) > 0 {
+	switch {
+	case opts.As != "" && id != cmdline.Latest:
+		next = "apply " + cmdline.Flag("restore", id) + flags
+	case opts.As != "":
+		next = "apply" + flags
+	case len(opts.Hosts) > 0:
 		next = "apply" + flags + "    # shows the recovery, and asks before it changes anything"
 	}
 	next = "requeen " + cmdline.Flag("chdir", opts.Out) + " " + next
@@ -170,13 +193,19 @@ func (s *Commands) olderConfig(ctx context.Context, repo *repository.Repository,
 
 // relocate writes the options into the files, and returns a sentence for each change.
 func relocate(files []schema.File, opts GetOptions) ([]string, error) {
-	to := schema.Relocation{URL: opts.URL, Hosts: opts.Hosts}
-	if info, err := os.Stat(opts.Identity); err == nil && info.Mode().IsRegular() { // a pipe can't be read again
-		if to.Identity, err = filepath.Abs(opts.Identity); err != nil {
-			return nil, err
-		}
+	identity, err := reusableIdentityPath(opts.Identity)
+	if err != nil {
+		return nil, err
 	}
-	return to.Rewrite(files)
+	return schema.Relocation{URL: opts.URL, Identity: identity, Hosts: opts.Hosts}.Rewrite(files)
+}
+
+// reusableIdentityPath returns the absolute path of an identity file, or "" if it can't be read again, as with a pipe.
+func reusableIdentityPath(path string) (string, error) {
+	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+		return filepath.Abs(path)
+	}
+	return "", nil
 }
 
 // unverified warns of a backup whose signature nobody compares, and refuses the newest

@@ -97,15 +97,14 @@ func (s timedServer) triesARecovery() {
 	trial, err := s.lab.Add(s.ctx, lab.AddOptions{Role: "manager"})
 	must(s.t, err)
 	s.edit(s.address("m1")+`"`, trial.Address+`"`)
-	route := "ip route add unreachable " + s.address("m1")
 	planned := s.does("plan")
-	s.prints(planned, "is not in the configuration", "-cut-over", route)
+	s.prints(planned, "is not in the configuration", "-cut-over", "requeen explain staging")
 	_, fromHourly, _ := strings.Cut(planned.stdout, "Restored from backup "+hourly)
 	fromHourly, _, _ = strings.Cut(fromHourly, "\n\n")
 	s.prints(result{stdout: fromHourly}, "web", "wiki")
 	recovery := []string{"apply", "-auto-approve", "-approve=RQ121,RQ120,RQ122,RQ124,RQ125"}
-	s.refuses([]string{"RQ410", "-cut-over", route}, recovery...)
-	s.on(trial.Name, route)
+	s.refuses([]string{"RQ410", "-cut-over", "requeen explain staging"}, recovery...)
+	s.on(trial.Name, "ip route add unreachable "+s.address("m1"))
 	s.does(recovery...)
 	s.runsTheHourlyRelease(trial.Name)
 

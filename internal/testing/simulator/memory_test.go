@@ -45,7 +45,13 @@ type inMemory struct {
 }
 
 // simulate calls play with a run on a new cluster. Runs can't be parallel, since they share the working directory.
-func simulate(t *testing.T, play func(*simulator.Run) error) (run *simulator.Run, err error) {
+func simulate(t *testing.T, play func(*simulator.Run) error) (*simulator.Run, error) {
+	t.Helper()
+	return simulateWithBackend(t, func(r *simulator.Run, _ inMemory) error { return play(r) })
+}
+
+// simulateWithBackend is simulate for a test that also acts outside of the run's model.
+func simulateWithBackend(t *testing.T, play func(*simulator.Run, inMemory) error) (run *simulator.Run, err error) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -53,7 +59,7 @@ func simulate(t *testing.T, play func(*simulator.Run) error) (run *simulator.Run
 		time.Sleep(time.Until(time.Date(2026, time.January, 5, 10, 0, 0, 0, time.UTC))) // sets the fake clock
 		cluster := simcluster.New(dir)
 		run = simulator.NewRun(inMemory{cluster, t}, dir)
-		err = play(run)
+		err = play(run, inMemory{cluster, t})
 		must(t, cluster.Close())
 	})
 	return run, err

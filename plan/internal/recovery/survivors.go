@@ -132,7 +132,7 @@ func (p *clusterReplacement) unfencedHazards(step int) {
 			continue
 		}
 		if u.Node == "" && p.Plan.Recovery.Rung == document.RungRestore {
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ManagerUnfenced, Step: step, Remedy: "If it is off and stays off, approve this code. " + cluster.RunningOldManagersAdvice([]string{u.Address}),
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ManagerUnfenced, Step: step, Remedy: "If it is off and stays off, approve this code. " + cluster.RunningOldManagersAdvice,
 				Text: "The manager at " + u.Address + " is not in the configuration, so requeen can't stop it. If it answers, no new cluster is made."})
 			continue
 		}
