@@ -211,6 +211,7 @@ func (p *planner) upkeep() []phase {
 		p.backups.WAL.PlanSlotRemovals,
 		p.backups.CopyAndPrune.PlanCopies,
 		p.backups.CopyAndPrune.PlanPrune,
+		p.reportForks,
 		p.reportStateRecordProblem,
 	}
 }

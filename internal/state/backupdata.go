@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
@@ -76,6 +77,12 @@ type BackupData struct {
 	Machine string `json:"machine,omitempty"`
 	// NodeID is the ID that the node had in the swarm then.
 	NodeID string `json:"node_id,omitempty"`
+	// Run is the host's record of the run that has stored it. It is absent for data that lie on no host's disk.
+	Run *StoringRun `json:"run,omitempty"`
+	// Fork is set if its host does not continue what was stored before. Such a copy is suspect, and never the latest.
+	Fork *Fork `json:"fork,omitempty"`
+	// HasAcceptedFork reports that a person has accepted it in spite of a fork.
+	HasAcceptedFork bool `json:"has_accepted_fork,omitempty"`
 	// Changed tells that files changed or vanished while they were read.
 	Changed bool `json:"changed,omitempty"`
 	// ShrunkFrom is the size of the last good copy, where this one has lost most of that. It is
@@ -211,6 +218,37 @@ func (d BackupData) Location() string {
 		return d.Subject()
 	}
 	return cmp.Or(d.Volume, d.Path)
+}
+
+// IsOnHostDisk reports whether the copy is of current, durable data that a snapshot of its host takes back.
+func (d BackupData) IsOnHostDisk() bool {
+	return !d.Missing && d.Kind != DataImage && !d.Shared && !d.IsLeftBehind && !d.Durability.IsDisposable()
+}
+
+// SuspicionCode returns the RQ code of a suspect copy.
+func (d BackupData) SuspicionCode() string {
+	if d.Fork != nil {
+		return diag.HostForked
+	}
+	return diag.DataShrunk
+}
+
+// ServerNames returns the services and containers whose databases the copy holds, as files or as a dump.
+func (d BackupData) ServerNames() []string {
+	if d.Dump != nil {
+		return []string{d.Dump.Service}
+	}
+	return lists.Map(d.Databases, func(db Database) string { return db.Name })
+}
+
+// SourcesOfSameDatabase returns the ID of a copy, and those of the backup's copies that hold its databases in the other form:
+// as a dump if it has their files, and the other way round.
+func (b *Backup) SourcesOfSameDatabase(d *BackupData) []string {
+	isShared := func(server string) bool { return slices.Contains(d.ServerNames(), server) }
+	others := lists.Filter(b.Data, func(o BackupData) bool {
+		return (o.Dump == nil) != (d.Dump == nil) && slices.ContainsFunc(o.ServerNames(), isShared)
+	})
+	return append(lists.Map(others, BackupData.ID), d.ID())
 }
 
 // HasLoneSQLite reports whether a SQLite file in it is mounted alone, so that its latest writes were in a container.

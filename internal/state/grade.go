@@ -12,8 +12,8 @@ const (
 	GradeAbsent Grade = iota
 	// GradeDamaged means that a stored database or archive is damaged, so its restore fails.
 	GradeDamaged
-	// GradeRuined means that the copy's database can't start, that the copy failed a drill, or that its service had
-	// started again with empty data.
+	// GradeRuined means that the copy's database can't start, that the copy failed a drill, that its service had
+	// started again with empty data, or that its host went back to a snapshot.
 	GradeRuined
 	// GradeInconsistent means that the copy had to be a consistent point-in-time copy, and is not.
 	GradeInconsistent
@@ -53,7 +53,7 @@ func (d *BackupData) Grade() Grade {
 	wasReadLive := func(db Database) bool { return db.Method == ByReading }
 	isStale := slices.ContainsFunc(d.Databases, Database.IsStale)
 	switch {
-	case d.Replaces != "" && d.Replaces == d.ID():
+	case d.Fork != nil, d.Replaces != "" && d.Replaces == d.ID():
 		return GradeRuined
 	case d.IsSuspect() && len(d.Crashing) > 0:
 		return GradeRuined

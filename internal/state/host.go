@@ -93,6 +93,8 @@ type Host struct {
 	CopiesAhead []string `json:"copies_ahead,omitempty"`
 	// RecordCopy is the text of the host's copy of the state record.
 	RecordCopy string `json:"-"`
+	// History lists the last runs that have stored the host's data for this cluster.
+	History *HostHistory `json:"history,omitempty"`
 	// Protection is what the last apply has recorded there for this cluster.
 	Protection *AppliedProtection `json:"protection,omitempty"`
 	// Schedules are those that requeen has put on the host, of any cluster, sorted by

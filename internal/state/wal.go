@@ -38,6 +38,8 @@ type WALStream struct {
 	ServerStartedAt time.Time `json:"server_started_at"`
 	// Machines identifies the hosts on which the server has run, as BackupData.Machine does.
 	Machines []string `json:"machines"`
+	// Run is the host's record of the last run that has stored segments.
+	Run *StoringRun `json:"run,omitempty"`
 	// Batches are sorted by their end. A batch whose manifest is missing is left out.
 	Batches []WALBatch `json:"batches,omitempty"`
 }

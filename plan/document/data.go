@@ -109,6 +109,8 @@ type DataSource struct {
 	SoleWriterAt time.Time `json:"-"`
 	// IsRenewed reports that its service was removed and deployed again with new data since the newest backup.
 	IsRenewed bool `json:"is_renewed,omitempty"`
+	// Fork is set if its host does not continue what is stored of it, so that the copy will not be the latest.
+	Fork *state.Fork `json:"fork,omitempty"`
 	// RestoredFrom is the ID of the older backup that was restored since the last one. The copy is compared with it.
 	// @NODE follows if that backup has the restored copy as NAME@NODE.
 	RestoredFrom string `json:"restored_from,omitempty"`

@@ -33,9 +33,11 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 	if p.Move != nil {
 		return nil
 	}
+	forks := c.Forks(now)
 	add := func(part state.RevertedPart, restored string) {
-		mayHideNewer := p.AsOf != ""
-		if b := c.History.BackupThatRecoveryWouldUse(part.ID, now); b != nil && (b.ID != restored || mayHideNewer) {
+		// -as-of may hide newer backups. After a fork, the backup records that the host continues its history again.
+		needsBackup := p.AsOf != "" || cluster.ForkOfSource(forks, part.ID) != nil
+		if b := c.History.BackupThatRecoveryWouldUse(part.ID, now); b != nil && (b.ID != restored || needsBackup) {
 			part.OutdatedAt = b.TakenAt
 			parts = lists.AppendIfAbsent(parts, part)
 		}

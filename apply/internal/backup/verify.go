@@ -72,8 +72,7 @@ func (t *managerBackupTask) reportFindings(backup state.Backup) {
 	}
 	for _, d := range backup.Data {
 		if d.IsSuspect() {
-			t.Note(t.Step, "the copy of %s is suspect (%s): %s. The last good copy is kept", d.ID(), diag.DataShrunk,
-				d.Doubt())
+			t.Note(t.Step, "the copy of %s is suspect (%s): %s. The last good copy is kept", d.ID(), d.SuspicionCode(), d.Doubt())
 		} else if was := t.acceptedCopy(backup, d); was != nil {
 			t.Note(t.Step, "%s is accepted, although %s", d.ID(), was.Doubt())
 		}
@@ -177,6 +176,7 @@ func (t *managerBackupTask) storeRequest(st state.HostRun) ports.StoreRequest {
 	}
 	req.TaskImages = slices.DeleteFunc(slices.Clone(req.TaskImages), func(i state.TaskImage) bool { return t.isReplacedImage(i.ID, req.Data) })
 	t.markAccepted(req.Data)
+	t.markForks(req.Data)
 	req.Accepted = lists.Filter(lists.Map(req.Data, func(d ports.StoredData) string { return d.Data.ID() }), t.Request.Approval.Accepts)
 	h := t.LatestObservation.Host(t.Step.Node)
 	if h != nil && st.Live { // it may have been upgraded since, and a copy of it is for no older engine
@@ -372,8 +372,8 @@ func (t *managerBackupTask) leftOut(b state.Backup) []ports.LeftOut {
 // run is stored.
 const oldCopyTime = 5 * time.Minute
 
-// markAccepted marks the copies for which a person has given up the earlier ones, by an approval or by a restore.
-func (t *managerBackupTask) markAccepted(list []ports.StoredData) {
+// plannedSources returns the sources of the step's backup block by their IDs.
+func (t *managerBackupTask) plannedSources() map[string]document.DataSource {
 	planned := map[string]document.DataSource{}
 	for _, s := range t.Plan.Steps {
 		if s.Data == nil || s.Backup != t.Step.Backup {
@@ -383,6 +383,12 @@ func (t *managerBackupTask) markAccepted(list []ports.StoredData) {
 			planned[source.ID()] = source
 		}
 	}
+	return planned
+}
+
+// markAccepted marks the copies for which a person has given up the earlier ones, by an approval or by a restore.
+func (t *managerBackupTask) markAccepted(list []ports.StoredData) {
+	planned := t.plannedSources()
 	for i := range list {
 		d := &list[i].Data
 		source := planned[d.ID()]

@@ -152,6 +152,11 @@ func (a Approval) Accepts(source string) bool {
 	})
 }
 
+// AcceptsFork reports whether the approval accepts the data of a node that went back to a snapshot, or has a twin.
+func (a Approval) AcceptsFork(node string) bool {
+	return slices.Contains(a.Codes, diag.HostForked+":"+node)
+}
+
 // Approval records which destructive steps the operator has agreed to.
 type Approval struct {
 	// Digest is the digest of the plan that was reviewed; it approves all of

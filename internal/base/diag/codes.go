@@ -111,6 +111,8 @@ const (
 	DatabaseLacks         = "RQ168"
 	StoreUnsupported      = "RQ169"
 	ScheduleStray         = "RQ170"
+	HostForked            = "RQ541"
+	ScheduleCopied        = "RQ542"
 	BackupUnread          = "RQ171"
 	FirstUseOnRoot        = "RQ172"
 	BackupsOnDataHost     = "RQ515"
@@ -697,6 +699,14 @@ var codes = []Code{
 			"the changed files again. Connections stay open, and requests are answered afterwards.",
 		"To limit the pause, set pause_max in the applications block. To never pause containers for their files, set " +
 			"consistency = \"live\" in that block."},
+	{HostForked, Hazard, "A host went back to a snapshot, or has a twin",
+		"A repository has a backup or WAL of the host that the host does not remember. Its data is still backed up, but " +
+			"does not become latest until you restore the newer data or accept what the host has.",
+		"To see both times, and the command for each choice: requeen status"},
+	{ScheduleCopied, Refusal, "A schedule runs on a copy of its host",
+		"The machine ID is not the one under which the schedule was installed. The schedule stores nothing, runs no hook " +
+			"and sends no heartbeat. It sends one message under the machine's own name.",
+		"On a copy, remove the schedule. If the machine has taken the node's place: requeen apply"},
 	{ScheduleStray, Hazard, "A schedule may run on a host that is not in the configuration",
 		"The schedule on that host made a backup, but the host no longer has a node block, so requeen can't check " +
 			"it. Its timer may still run with the old configuration, and delete backups according to the old keep " +

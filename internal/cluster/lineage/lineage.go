@@ -45,6 +45,10 @@ type Epoch struct {
 	replacedNames    []string // the epochs that restores have replaced, and from which this one does not descend
 	managerAddresses []string // the addresses of the epoch's managers
 	hasDeclaredHost  bool     // the configuration declares one of the epoch's hosts
+
+	machines      []string  // the marks of the machines that its backups name
+	firstBackupAt time.Time // the time of its oldest backup
+	lastWALAt     time.Time // up to when WAL of those machines is stored, in whichever epoch
 }
 
 // Lineage holds the known epochs by their names. The first epoch has the name "".
@@ -63,6 +67,12 @@ func New(in Input) Lineage {
 			}
 		}
 	}
+	for name, e := range l {
+		if len(l) > 1 { // It only decides between epochs.
+			e.lastWALAt = lastWALOf(e.machines, in.Repositories)
+			l[name] = e
+		}
+	}
 	return l
 }
 
@@ -74,6 +84,12 @@ func (e Epoch) withBackup(b *state.Backup, in Input) Epoch {
 	isFuture := !in.Now.IsZero() && b.TakenAt.After(in.Now.Add(MaxClockSkew))
 	if b.Kind != state.KindSafety && !isFuture && b.TakenAt.After(e.LastBackupAt) {
 		e.LastBackupAt = b.TakenAt
+	}
+	if e.firstBackupAt.IsZero() || b.TakenAt.Before(e.firstBackupAt) {
+		e.firstBackupAt = b.TakenAt
+	}
+	for _, n := range b.Nodes {
+		e.machines = lists.AppendIfAbsent(e.machines, n.Setup.Machine)
 	}
 	add := func(address string) {
 		if address = state.HostOf(address); address != "" && !slices.Contains(e.managerAddresses, address) {
@@ -195,7 +211,7 @@ func (l Lineage) ranOnUndeclaredHosts(later, earlier string) bool {
 }
 
 // replaces reports whether a later epoch took the place of an earlier one, as a recovery does.
-// It did not if the earlier one went on making backups, or is the one that the configuration describes.
+// It did not if the earlier one went on storing backups or WAL, or is the one that the configuration describes.
 func (l Lineage) replaces(later, earlier string) bool {
 	if l.sortKey(later) <= l.sortKey(earlier) {
 		return false
@@ -208,7 +224,8 @@ func (l Lineage) replaces(later, earlier string) bool {
 	if !elsewhere && slices.Contains(l.Predecessors(later), earlier) {
 		margin = MaxOperatorClockSkew // this looks like an ordinary recovery, so a short overlap is due to a wrong clock
 	}
-	return !l[earlier].LastBackupAt.After(EpochStart(later).Add(margin)) || l.IsHostlessAndOutlivedBy(earlier, later)
+	wentOn := l[earlier].LastBackupAt.After(EpochStart(later).Add(margin)) || l.storedWALBeside(earlier, later)
+	return !wentOn || l.IsHostlessAndOutlivedBy(earlier, later)
 }
 
 // anyEpoch reports whether the condition holds for any epoch.

@@ -53,3 +53,25 @@ func BackupsContinuedBy(b state.Backup, list []state.Backup) []state.Backup {
 		return l.haveNoCommonManager(o.Epoch, b.Epoch) && !l.IsBackupInHistory(&o, b.Epoch)
 	})
 }
+
+// lastWALOf returns up to when WAL is stored of servers that have only run on some machines, or the zero time.
+func lastWALOf(machines []string, repositories []*state.Repository) (last time.Time) {
+	for _, r := range repositories {
+		for i := range r.WAL {
+			isOther := func(machine string) bool { return !slices.Contains(machines, machine) }
+			if until := r.WAL[i].Until(); until.After(last) && !slices.ContainsFunc(r.WAL[i].Machines, isOther) {
+				last = until
+			}
+		}
+	}
+	return last
+}
+
+// storedWALBeside reports whether the databases of an earlier epoch still ran after a later one on other machines had made
+// its first backup. Between two nightly backups, only their WAL shows that.
+func (l Lineage) storedWALBeside(earlier, later string) bool {
+	a, b := l[earlier], l[later]
+	areKnown := len(b.machines) > 0 && !slices.Contains(b.machines, "") // A node that was down has no mark.
+	ranApart := areKnown && !slices.ContainsFunc(a.machines, func(m string) bool { return slices.Contains(b.machines, m) })
+	return ranApart && l.haveNoCommonManager(earlier, later) && a.lastWALAt.After(b.firstBackupAt.Add(MaxClockSkew))
+}

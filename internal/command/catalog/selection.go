@@ -125,7 +125,7 @@ func (o Catalog) find(ctx context.Context, id string, checks bool, queries []res
 	}
 	state.PropagateDrillResults(lists)
 	if typed := id; isChosen {
-		if isTime && o.ReplaysWAL {
+		if isTime && o.ReplaysWAL || hasSeveralEpochs(lists) { // WAL shows which of them still runs.
 			o.listWAL(ctx, lists)
 		}
 		if id, err = o.latest(lists, before, checks, queries); err != nil {
@@ -246,4 +246,14 @@ func (o Catalog) listWAL(ctx context.Context, lists []state.Repository) {
 		lists[i].Looked = state.Present
 		lists[i].WAL, _ = o.RepositoriesByName[r.Name].WALStreams(ctx)
 	}
+}
+
+func hasSeveralEpochs(lists []state.Repository) bool {
+	isKnown := map[string]bool{}
+	for _, r := range lists {
+		for i := range r.Backups {
+			isKnown[r.Backups[i].Epoch] = true
+		}
+	}
+	return len(isKnown) > 1
 }

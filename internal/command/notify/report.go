@@ -71,6 +71,8 @@ func alarmsExplainFailure(r verdict.BackupRunResult, code string) bool {
 	switch code {
 	case diag.SourcesFailed:
 		return !r.ShouldSendHeartbeat()
+	case diag.HostForked:
+		return slices.ContainsFunc(r.Flaws, func(f verdict.Flaw) bool { return f.Kind == verdict.Forked })
 	case diag.DataLeftBehind:
 		return slices.ContainsFunc(r.Flaws, func(f verdict.Flaw) bool {
 			return f.Kind == verdict.Misplaced || f.Kind == verdict.Suspect

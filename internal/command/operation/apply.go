@@ -198,7 +198,7 @@ func (c *Commands) approve(opts ApplyOptions, planned planResult, closed *worksp
 	}
 	if !c.ws.JSON {
 		for _, f := range planned.progress.Approvals.AcceptedSuspectCopies(c.observedOutcome(planned.progress)) {
-			c.ws.PrintfWrappedUnlessJSON("Accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
+			c.ws.PrintfWrappedUnlessJSON("Accepted (%s): %s.\n", f.Code, f.Reason())
 		}
 	}
 	if closed != nil && approval.StaleRunApprovalCoversPlan(c.ws, *closed, job.Plan, opts.ApprovedPlanDigest) {

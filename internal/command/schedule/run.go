@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/base/process"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/command/operation/assessment"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/locking"
@@ -63,6 +64,9 @@ func (s *Runner) RunBackup(ctx context.Context, opts BackupRunOptions) (summary.
 }
 
 func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress execution.Progress, _ error) {
+	if err := s.refuseOnCopiedHost(opts); err != nil {
+		return progress, err
+	}
 	s.StartPreparingBackupHelper()
 	if opts.Rehearse {
 		return progress, s.runPreflightCheck(ctx, opts)
@@ -233,7 +237,7 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress 
 		return progress, err
 	}
 	newest := newestCounting(p, opts.Name)
-	if age := s.Now().Sub(newest.TakenAt); newest.ID != "" && age < opts.Fresh && !hasFailedSources(progress.Known.Latest, newest.ID) {
+	if age := s.Now().Sub(newest.TakenAt); newest.ID != "" && age < opts.Fresh && s.canStandInForRun(progress.Known.Latest, newest.ID) {
 		w.Backup, s.notifier.RecentBackupThatSkippedRun = false, newest
 		if p, progress, err = s.stages.Plan(ctx, progress, w); err != nil {
 			return progress, err
@@ -331,6 +335,17 @@ func newestCounting(p *document.Plan, name string) state.Backup {
 		}
 	}
 	return state.Backup{}
+}
+
+// canStandInForRun reports whether a fresh backup makes a run unnecessary: it is complete, it was read from this cluster's own
+// machines, and none of those has gone back since.
+func (s *Runner) canStandInForRun(seen *state.State, id string) bool {
+	c := cluster.Join(s.Config(), seen)
+	isOfOthers := func(b state.Backup) bool {
+		return b.ID == id && !lineage.NewContinuity(seen, s.Now()).IsMadeByOwnHosts(&b)
+	}
+	return !hasFailedSources(seen, id) && !slices.ContainsFunc(c.History.ReadableManifestsOfSwarm(), isOfOthers) &&
+		len(c.Forks(s.Now())) == 0
 }
 
 // hasFailedSources reports whether a backup lacks a source that its run has tried to store.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/apply"
@@ -18,9 +19,12 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/report/advice"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/effects/wal"
+	"github.com/requeen/requeen/internal/world/observe"
+	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -42,6 +46,9 @@ type walResult struct {
 func (s *Runner) StoreWAL(ctx context.Context, opts BackupRunOptions) error {
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
+	if err := s.refuseOnCopiedHost(opts); err != nil {
+		return err
+	}
 	if err := s.openGiven(opts); err != nil {
 		return err
 	}
@@ -55,6 +62,7 @@ func (s *Runner) StoreWAL(ctx context.Context, opts BackupRunOptions) error {
 		results = resultsOfKilledRun(block, opts)
 	} else {
 		results = s.storeWALOfAll(ctx, opts, block, history)
+		s.explainGapsByForks(ctx, block, results)
 	}
 	if ctx.Err() != nil { // The exit status of an interrupt makes the schedule's service report it.
 		return &apply.InterruptedError{Done: "the servers keep the WAL that is not stored yet",
@@ -93,6 +101,27 @@ func (s *Runner) storeWALOfAll(
 		}
 		return s.storeWALOf(ctx, effects, block, database, history[database], isScheduled)
 	})
+}
+
+// explainGapsByForks replaces the problem of a gap if the database's host went back to a snapshot, or has a twin. The advice
+// for a gap would hide the stored commits that the server lacks.
+func (s *Runner) explainGapsByForks(ctx context.Context, block *schema.Backup, results []walResult) {
+	hasGap := func(r walResult) bool { return r.problem != nil && r.problem.Code == diag.WALGap }
+	if !slices.ContainsFunc(results, hasGap) {
+		return
+	}
+	st, err := s.stages.Observer.Observe(ctx, observe.Options{Storage: true})
+	if err != nil { // The gap is true in any case.
+		return
+	}
+	c := cluster.Join(s.Config(), st)
+	advisor := advice.NewCheckerForNow(plan.Input{Config: s.Config(), State: st, Now: s.Now()}).Refusal
+	for i, database := range block.PointInTime.Databases {
+		if fork := cluster.ForkOfDatabase(c.Forks(s.Now()), database); fork != nil && hasGap(results[i]) {
+			results[i].problem = &diag.Diagnostic{Severity: diag.Error, Code: diag.HostForked,
+				Summary: database + " does not continue its stored WAL", Detail: fork.Reason() + ".", Remedy: fork.Remedy(c, advisor)}
+		}
+	}
 }
 
 // resultsOfKilledRun returns the results of a scheduled run whose process has ended as opts.After says.

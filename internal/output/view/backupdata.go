@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
@@ -67,7 +66,7 @@ func shrunk(b state.Backup) (list []string) {
 }
 
 func shrunkWords(d state.BackupData) string {
-	return fmt.Sprintf("SUSPECT: %s [%s]", d.Doubt(), diag.DataShrunk)
+	return fmt.Sprintf("SUSPECT: %s [%s]", d.Doubt(), d.SuspicionCode())
 }
 
 // dataCell counts the volumes and directories that a backup holds, and its images.

@@ -180,7 +180,7 @@ func (j *judge) goals() {
 		if u.Code == diag.NotHealthy && u.About == plan.GoalLeader(j.in.Config) || own[u.About] {
 			continue
 		}
-		if u.Code == diag.DataLeftBehind { // see checkServiceHealth
+		if u.Code == diag.DataLeftBehind || u.Code == diag.HostForked { // see checkServiceHealth and checkProtection
 			continue
 		}
 		isOfRefusedChange := func(f document.Forecast) bool { return f.Refused && len(f.Before) > 0 }

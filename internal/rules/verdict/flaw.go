@@ -23,6 +23,7 @@ const (
 	DatabaseWithoutVolume FlawKind = "homeless"   // a database's files are in no volume or bind mount
 	UncheckedNode         FlawKind = "unchecked"  // the node's data can't be observed now
 	Suspect               FlawKind = "suspect"    // the newest copy has lost data since the last good one
+	Forked                FlawKind = "forked"     // the source's host went back to a snapshot, or has a twin
 	Misplaced             FlawKind = "away"       // a service runs without its data
 	Damaged               FlawKind = "damaged"    // the repository has lost part of the newest copy
 	NewDamage             FlawKind = "damage"     // this run found damage; the repository and node are appended to the kind

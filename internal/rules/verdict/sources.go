@@ -117,6 +117,10 @@ func (j *judge) checkSource(n *cluster.Need, s sourceWithBackups) {
 		j.addAwaitedSourceFlaw(n, s)
 		return
 	}
+	if fork := cluster.ForkOfSource(j.forks, s.id); fork != nil {
+		j.addForkFlaw(n, s, fork)
+		return
+	}
 	if n.Newest == nil || n.Unsure != nil || isDisposable {
 		return
 	}

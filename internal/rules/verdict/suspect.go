@@ -45,6 +45,10 @@ func MarkSuspectCopies(
 		}
 		d.RestoredAsOf = restoredBackup(*d, earlier).TakenAt
 		d.EarlierCorruption = unverifiedCorruptDatabases(d, earlier)
+		if d.Fork != nil {
+			d.Suspect = "is from a host that went back to a snapshot, or has a twin"
+			continue
+		}
 		if d.Dump != nil && d.AwayOn != "" { // the dump has the usual name, but is of another copy of the database
 			d.Suspect, d.Replaces = "was dumped on "+d.AwayOn+", away from the home of its data", d.ID()
 			continue

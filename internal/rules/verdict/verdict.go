@@ -101,6 +101,7 @@ func Judge(in Input) Report {
 		applications:        map[string]*Application{},
 		applicationsByBlock: map[string][]string{},
 		backupsByID:         backupsByID{},
+		forks:               in.Cluster.Forks(in.Now),
 	}
 	for _, r := range in.Cluster.Observed.Repositories {
 		for i, b := range r.Backups {
@@ -128,6 +129,7 @@ type judge struct {
 	applications        map[string]*Application
 	applicationsByBlock map[string][]string
 	flaws               []Flaw
+	forks               []cluster.HostFork
 }
 
 func (j *judge) ensureApplication(name string) *Application {

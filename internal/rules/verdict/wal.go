@@ -92,6 +92,7 @@ func (j *judge) walFlaw(n *cluster.Need, database string, server *state.WALServe
 		return Flaw{Kind: WALBehind, Code: diag.WALNotStored, remedy: storeNow,
 			causeTemplate: fmt.Sprintf("the WAL of %s was last stored %s ago, and is due every %s",
 				sourcesPlaceholder, words.Span(lag), words.Span(n.Block.PointInTime.Every))}
+	case cluster.ForkOfDatabase(j.forks, database) != nil: // That is the cause of its gap, and a new backup is no remedy.
 	case archive.HasGap() && cluster.ActiveLock(st) == nil: // An active run may be making the base backup.
 		fault := "has a gap"
 		if archive.IsDamagedAtGap() {

@@ -172,7 +172,7 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 	for _, s := range r.services {
 		r.checkExclusionGivesNothingUp(p, s, tasks, approvals)
 		r.noteApprovedChanges(p, s, before[s], result)
-		if acceptsDataOf(approvals, s) {
+		if acceptsDataOf(approvals, s) || r.acceptsHostOf(approvals, s) {
 			r.noteAcceptedCopy(s, tasks, result)
 		}
 	}

@@ -71,7 +71,7 @@ func (r *Run) resolve(e event, words []string) (args arguments, err error) {
 }
 
 var events = slices.Concat(serviceEvents, hostEvents, commandEvents, undoEvents, joinEvents, secretEvents, lossEvents, editEvents,
-	maintenanceEvents, exclusionEvents, walEvents, damageEvents, []event{
+	maintenanceEvents, exclusionEvents, walEvents, damageEvents, snapshotEvents, []event{
 		{usage: "wait 6m|2h", weight: 2, run: func(r *Run, a arguments) {
 			d, _ := time.ParseDuration(a.words[0]) // one of the choices
 			r.backend.Wait(d)

@@ -117,6 +117,8 @@ type host struct {
 	deleted []string
 	// mishap is what goes wrong when requeen next reboots or upgrades the host, or "".
 	mishap Mishap
+	// bootFromSnapshot is nil until the host has a snapshot.
+	bootFromSnapshot func(hasNewMachineID bool)
 }
 
 // NewRun begins a script. dir is the working directory of requeen.

@@ -19,7 +19,7 @@ func FuzzAnswers(f *testing.F) {
 		_ = parseRecoveries(lines)
 		_ = parseDataAsides(lines)
 		_ = parseDataRestores(lines)
-		_ = parseSchedules(lines, time.Now())
+		_ = parseSchedules(lines, "machine1", time.Now())
 		_ = parseChains(text)
 	})
 }

@@ -93,6 +93,7 @@ type SwarmDirCopier interface {
 	RemoveRun(ctx context.Context, id string, token uint64) error
 	StartEngine(ctx context.Context, e EngineStart) error
 	WriteStateRecordCopy(ctx context.Context, cluster, machineID, text string) error
+	RecordRun(ctx context.Context, cluster, id string, at time.Time) (*state.HostHistory, error)
 	NoteDisk(ctx context.Context, swarmDir string) error
 }
 

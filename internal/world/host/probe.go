@@ -209,9 +209,9 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 	f.Host.SetAsides = append(setAsides(asides), parseDataAsides(dataAsides)...)
 	f.Host.DataRestores, f.Host.CopiesAhead = parseDataRestores(dataRestores), copies
 	f.Host.Recoveries = parseRecoveries(recoveries)
-	f.Host.Schedules, f.Host.Access = parseSchedules(schedules, after), parseSSHAccess(text)
+	f.Host.Schedules, f.Host.Access = parseSchedules(schedules, f.Host.MachineID, after), parseSSHAccess(text)
 	f.Host.Protection = parseAppliedBackupSettings(v["protection"])
-	f.Host.RecordCopy = v["state_record"]
+	f.Host.RecordCopy, f.Host.History = v["state_record"], parseHistory(v["history"])
 	f.Host.IsRebootRequired, f.Host.IsRebootNeedUnknown = v["reboot_required"] != "", v["reboot_need_unknown"] != ""
 	f.Host.HasUnfinishedInstall = v["unfinished_install"] != ""
 	f.Host.RunToken, _ = strconv.ParseUint(v["token"], 10, 64)

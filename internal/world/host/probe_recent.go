@@ -41,6 +41,11 @@ func WithCachedProbes(ctx context.Context) context.Context {
 	return context.WithValue(ctx, cachedProbesContextKey{}, true)
 }
 
+// WithoutCachedProbes returns a context in which Probe asks the host again.
+func WithoutCachedProbes(ctx context.Context) context.Context {
+	return context.WithValue(ctx, cachedProbesContextKey{}, nil)
+}
+
 // isReusable reports whether ctx allows the output to replace a new probe with the given arguments.
 func (p *hostProbeOutput) isReusable(ctx context.Context, args []string) bool {
 	if ctx.Value(cachedProbesContextKey{}) == nil || !slices.Equal(p.args, args) {

@@ -3,6 +3,7 @@ package host
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -13,7 +14,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -105,7 +108,7 @@ func (s Schedule) archive(dir string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	files["meta"] = fmt.Appendf(files["meta"], "protection=%s\n", protection)
+	files["meta"] = fmt.Appendf(files["meta"], "protection=%s\nmachine=%s\n", protection, state.MachineMark(s.MachineID))
 	if len(s.Helpers) > 0 {
 		files["helpers"] = s.Helpers
 	}
@@ -206,8 +209,16 @@ func (h *Host) TakeSchedule(ctx context.Context, cluster, backup, machineID stri
 	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.RemoveSchedule, Args: args, Root: true}))
 }
 
-// parseSchedules reads the lines of list_schedules.
-func parseSchedules(lines []string, now time.Time) []state.HostSchedule {
+// ReadScheduleMachine returns the mark of the machine on which the schedule with the files in dir was installed, or "".
+func ReadScheduleMachine(dir string) string {
+	meta, _ := os.ReadFile(filepath.Join(dir, "meta")) // A probe reports a missing file.
+	_, rest, _ := strings.Cut(string(meta), "\nmachine=")
+	mark, _, _ := strings.Cut(rest, "\n")
+	return mark
+}
+
+// parseSchedules reads the lines that list_schedules has printed on the host with the given machine ID.
+func parseSchedules(lines []string, machineID string, now time.Time) []state.HostSchedule {
 	var list []state.HostSchedule
 	var calendar []string // of the current schedule's timer
 	for _, line := range lines {
@@ -232,7 +243,11 @@ func parseSchedules(lines []string, now time.Time) []state.HostSchedule {
 		case "protection":
 			s.Protection = parseScheduleBackupSettings(value)
 		case "damage":
-			s.Damage = strings.TrimSpace(value)
+			s.Damage = cmp.Or(s.Damage, strings.TrimSpace(value))
+		case "machine":
+			if value != state.MachineMark(machineID) {
+				s.Damage = "it was installed under another machine ID, so it makes no backups"
+			}
 		case "textfile_problem":
 			s.TextfileProblem = value
 		case "timer":

@@ -50,6 +50,7 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 		return nil, err
 	}
 	l.remembered(ctx, rows, s.Repositories)
+	l.confirmHistories(ctx, rows, s.Repositories)
 	slices.SortFunc(rows, byName)
 	s.Swarm, s.SwarmProblem = l.swarm(ctx, rows)
 	if o.Drilled != nil && s.Swarm != nil {

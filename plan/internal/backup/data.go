@@ -98,6 +98,7 @@ func (p *DataBackupPlanner) dataSource(d *cluster.Source) document.DataSource {
 		Incremental: d.Incremental, Direct: d.Direct, Exclude: slices.Clone(d.Exclude), TimeoutSeconds: draft.Seconds(d.Timeout), Continue: d.IsOptional}
 	s.IsLeftBehind, s.IsAccepted = d.IsOldCopy(), p.Cluster.Homes.IsAcceptedSinceLastBackup(d)
 	s.IsOtherDirectory, s.IsRenewed = p.Cluster.Homes.DirectoryFault(d).IsOtherDirectory(), p.Cluster.Homes.WasRedeployedWithNewData(d)
+	s.Fork = p.Cluster.History.ForkOf(d, p.In.Now)
 	s.RestoredFrom = p.Cluster.History.RevertedToBackupID(d, p.In.Now)
 	s.Durability, s.DeclaredNode = d.Durability, d.DeclaredNode
 	if away := p.Cluster.Homes.OnlyMisplacedNode(d.ID()); away != nil {

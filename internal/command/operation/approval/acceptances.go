@@ -35,7 +35,7 @@ func (g Given) AcceptedProblems(known observation.Knowledge, now assessment.Verd
 		}
 	}
 	for _, f := range g.AcceptedSuspectCopies(now) {
-		add(diag.DataShrunk, f.Reason()+describeBackupBeforeLastLoss(st, f.Sources[0]))
+		add(f.Code, f.Reason()+describeBackupBeforeLastLoss(st, f.Sources[0]))
 	}
 	if slices.Contains(g.Codes, diag.BackupsVanished) {
 		add(diag.BackupsVanished, describeVanishedBackups(st)...)
@@ -63,8 +63,9 @@ func (g Given) AcceptedSuspectCopies(now assessment.VerdictInput) []verdict.Flaw
 	if len(g.Codes) == 0 {
 		return nil
 	}
+	given := apply.Approval{Codes: g.Codes}
 	return lists.Filter(now.Verdict().Flaws, func(f verdict.Flaw) bool {
-		return f.Kind == verdict.Suspect && apply.Approval{Codes: g.Codes}.Accepts(f.Sources[0])
+		return f.Kind == verdict.Suspect && given.Accepts(f.Sources[0]) || f.Kind == verdict.Forked && given.AcceptsFork(f.Node)
 	})
 }
 

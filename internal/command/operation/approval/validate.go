@@ -49,6 +49,8 @@ func (v validator) checkApproveValue(ctx context.Context, value string) error {
 		checkSubject = v.checkDataIDExists
 	case code == diag.DataShrunk:
 		checkSubject = v.checkSourceIsInSomeBackup
+	case code == diag.HostForked:
+		checkSubject = v.checkNodeIsDeclared
 	default:
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched,
 			Summary: fmt.Sprintf("There is no code %q", value), Detail: "Nothing was changed.",
@@ -58,6 +60,16 @@ func (v validator) checkApproveValue(ctx context.Context, value string) error {
 		return err
 	}
 	return checkSubject(ctx, subject)
+}
+
+func (v validator) checkNodeIsDeclared(_ context.Context, name string) error {
+	if v.ws.Config().Node(name) != nil {
+		return nil
+	}
+	names := lists.Map(v.ws.Config().Nodes, func(n schema.Node) string { return n.Name })
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched,
+		Summary: fmt.Sprintf("-approve names %q, which is no node", name), Detail: "Nothing was changed.",
+		Remedy: words.DidYouMean(name, names, "copy the command from the problem: requeen status")}
 }
 
 // checkWorkloadIDExists refuses the ID of a service or container that neither exists nor has a pending check. It refuses nothing

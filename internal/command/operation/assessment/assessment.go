@@ -135,9 +135,14 @@ func addBackupToObservation(st *state.State, repositories []string, b state.Back
 	r.Backups = append([]state.Backup{b}, lists.Filter(r.Backups, func(o state.Backup) bool { return o.ID != b.ID })...)
 }
 
-// ErrorIfBackupSuspect returns the error for a new backup that is suspect, and so does not count (safety rule 16). It returns
-// nil for any other backup.
+// ErrorIfBackupSuspect returns the error for a new backup that is suspect, and so does not count (safety rule 16), or that
+// has data of a host which went back to a snapshot. It returns nil for any other backup.
 func ErrorIfBackupSuspect(b *state.Backup) error {
+	if d := lists.Find(b.Data, func(d state.BackupData) bool { return d.Fork != nil }); d.Fork != nil {
+		return diag.Diagnostic{Severity: diag.Error, Code: diag.HostForked,
+			Summary: "Backup " + b.ID + " was made, but its data from " + d.Node + " does not become latest",
+			Detail:  d.Node + " went back to a snapshot, or has a twin.", Remedy: diag.Remedy(diag.HostForked)}
+	}
 	if len(b.Suspect) == 0 {
 		return nil
 	}

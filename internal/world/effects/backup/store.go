@@ -94,7 +94,7 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 	manifest.Gaps, manifest.Misdated = state.RecentBackupGaps(req.Run.Backup, room.Reach.MaxAgeByBackupBlock[req.Run.Backup], earlier, manifest.TakenAt), state.FutureDatedBackupIDs(earlier, room.Reach.Now())
 	earlier = slices.DeleteFunc(earlier, func(b state.Backup) bool { return b.IsUndo() }) // no backup continues those
 	earlier = lineage.BackupsContinuedBy(manifest, takenBefore(earlier, manifest.TakenAt, room.Reach.Now()))
-	manifest.Suspect = raftdir.Suspect(report, earlier, req.Emptied)
+	manifest.Suspect = raftdir.Suspect(report, sinceAcceptedFork(req, earlier), req.Emptied)
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
 	manifest.Excluded, manifest.Homeless, manifest.Only, manifest.TaskImages = req.Excluded, req.Homeless, req.Only, req.TaskImages
 	manifest.Listening, manifest.AfterRestore, manifest.Undoes = listening(), req.AfterRestore, req.Undoes
@@ -115,7 +115,7 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 	if err := room.Drills.Drilled(ctx, drill.DrillLimit, copied, key, req, &manifest, progress); err != nil {
 		return state.Backup{}, err
 	}
-	stored, err := room.Put(ctx, repo, copied, manifest, key, req.Data, progress)
+	stored, err := room.Put(ctx, repo, copied, manifest, key, room.withRunRecorded(ctx, req), progress)
 	if err == nil {
 		room.reportStored(repo, &stored)
 		room.openBack(ctx, repo, &stored, key, progress)

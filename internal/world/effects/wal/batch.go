@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -39,7 +40,9 @@ func (r *run) storeBatch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.Archive = &stored
+	if m.Archive = &stored; r.server.RecordRun != nil {
+		m.Stream.Run = cmp.Or(r.server.RecordRun(m.Stream.ID), m.Stream.Run)
+	}
 	r.result.Segments += int((m.Batch.End - m.Batch.Start) / r.segmentBytes())
 	r.result.Bytes += stored.Size
 	return r.to.repo.WAL().Commit(ctx, *m)

@@ -36,13 +36,19 @@ func (e *Effects) StoreWAL(ctx context.Context, source ports.WALSource) (stored 
 	if err != nil {
 		return stored, err
 	}
-	return places.store(ctx, Server{Name: source.Database, Node: s.node, Machine: s.machine, Client: e.client(ctx, s)})
+	recordRun := func(stream string) *state.StoringRun {
+		return e.Reach.RecordRun(ctx, s.node, e.Reach.Repositories[first.repo.Name()].Cluster, stream)
+	}
+	return places.store(ctx,
+		Server{Name: source.Database, Node: s.node, Machine: s.machine, Client: e.client(ctx, s), RecordRun: recordRun})
 }
 
 // Server is a running PostgreSQL server whose WAL is stored.
 type Server struct {
 	Name, Node, Machine string
 	Client              database.WALClient
+	// RecordRun has the host remember that a batch of a stream is about to be stored. It may be nil, or return nil.
+	RecordRun func(stream string) *state.StoringRun
 }
 
 // Store is Effects.StoreWAL for a server that has been found, and repositories that are open.

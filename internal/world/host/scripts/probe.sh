@@ -409,6 +409,8 @@ if [ -n "$cluster" ]; then
 	say state_record "$line"
 	first_line "$dir/protection/$cluster"
 	say protection "$line"
+	first_line "$dir/history/$cluster"
+	say history "$line"
 fi
 list_runs
 list_recoveries

@@ -196,6 +196,8 @@ var (
 	WriteAppliedBackupSettings = GuardPrelude + JoinEmbeddedScripts("record_protection")
 	// WriteStateRecordCopy replaces the host's copy of a cluster's state record.
 	WriteStateRecordCopy = GuardPrelude + JoinEmbeddedScripts("record_copy")
+	// RecordRun adds a run to the host's history of a cluster.
+	RecordRun = GuardPrelude + JoinEmbeddedScripts("record_run")
 )
 
 // Scripts that manage schedules and their SSH access.

@@ -1,0 +1,33 @@
+package backup
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// markForks marks the copies whose hosts do not continue what is stored of them, unless the run accepts or has restored
+// them. Only the plan knows the stored WAL, and only the run's observation what has happened since a saved plan was made.
+func (t *managerBackupTask) markForks(list []ports.StoredData) {
+	if t.Step.IsForUndo() {
+		return
+	}
+	planned, continuity := t.plannedSources(), lineage.NewContinuity(t.LatestObservation, t.Clock.Now())
+	for i := range list {
+		d := &list[i].Data
+		isRestored := slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool {
+			return s.ID < t.Step.ID && s.Kind == document.RestoreVolume && s.DataRestore.Kind+"."+s.DataRestore.Name == d.ID()
+		})
+		fork := cmp.Or(planned[d.ID()].Fork, continuity.ForkOf(d.Node, d.ID()))
+		switch {
+		case fork == nil || isRestored || !d.IsOnHostDisk():
+		case t.Request.Approval.AcceptsFork(d.Node):
+			d.IsAccepted, d.HasAcceptedFork = true, true
+		default:
+			d.Fork = fork
+		}
+	}
+}

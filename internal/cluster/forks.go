@@ -1,0 +1,103 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/cmdline"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// HostFork is a host whose data does not continue what is stored of it, with the sources that one restore brings back.
+type HostFork struct {
+	state.Fork
+	Node    string
+	Sources []*Source
+}
+
+// ForkOf returns how a source fails to continue what is stored of it, or nil.
+func (bh *BackupHistory) ForkOf(s *Source, now time.Time) *state.Fork {
+	if s.IsOldCopy() || s.Durability.IsDisposable() {
+		return nil
+	}
+	return lineage.NewContinuity(bh.Observed, now).ForkOf(s.Node, s.ID())
+}
+
+// Forks returns the hosts that went back to a snapshot, or have a twin.
+func (c *Cluster) Forks(now time.Time) (forks []HostFork) {
+	for _, s := range c.Sources.All {
+		fork := c.History.ForkOf(s, now)
+		if fork == nil {
+			continue
+		}
+		at := slices.IndexFunc(forks, func(f HostFork) bool { return f.Node == s.Node && f.Backup == fork.Backup })
+		if at < 0 {
+			at, forks = len(forks), append(forks, HostFork{Fork: *fork, Node: s.Node})
+		}
+		if forks[at].Sources = append(forks[at].Sources, s); fork.Missed.At.After(forks[at].Missed.At) {
+			forks[at].Fork = *fork
+		}
+	}
+	return forks
+}
+
+// ForkOfSource returns the fork that includes a source, or nil.
+func ForkOfSource(forks []HostFork, id string) *HostFork {
+	return lists.FindPointer(forks, func(f *HostFork) bool { return slices.Contains(f.SourceIDs(), id) })
+}
+
+// ForkOfDatabase returns the fork that includes the files of a database, or nil.
+func ForkOfDatabase(forks []HostFork, name string) *HostFork {
+	return lists.FindPointer(forks, func(f *HostFork) bool { return f.hasFilesOf(name) })
+}
+
+func (f HostFork) hasFilesOf(database string) bool {
+	return slices.ContainsFunc(f.Sources, func(s *Source) bool {
+		return s.Dump == nil && slices.ContainsFunc(s.Databases, func(db state.Database) bool { return db.Name == database })
+	})
+}
+
+// SourceIDs returns the sorted IDs of the fork's sources.
+func (f HostFork) SourceIDs() []string { return lists.SortedUnique(lists.Map(f.Sources, (*Source).ID)) }
+
+// Reason returns the fork's cause as a clause.
+func (f HostFork) Reason() string {
+	return f.Node + " went back to a snapshot, or another machine runs as " + f.Node + ": " + f.DescribeTimes()
+}
+
+// Remedy returns the commands that restore the newer data, and that accept the host's.
+func (f HostFork) Remedy(c *Cluster, advisor cmdline.Advisor) string {
+	restored := lists.Filter(f.Sources, func(s *Source) bool { return s.Dump == nil || !f.hasFilesOf(s.Dump.Service) })
+	ids := lists.SortedUnique(lists.Map(restored, (*Source).ID))
+	named := lists.FindPointer(c.History.ReadableManifestsOfSwarm(), func(b *state.Backup) bool { return b.ID == f.Backup })
+	restore := c.History.WithStoredCommits(cmp.Or(named, &state.Backup{ID: f.Backup}).RestoreOf(ids...))
+	if f.missesWholeBackup(c, named) {
+		if whole := cmdline.ApplyRestore(restore.Backup); advisor.Refusal(whole) == "" {
+			restore = whole
+		}
+	}
+	return "To restore the newer data: " + advisor.Offer(restore) + ". Or to go on with what " + f.Node +
+		" has, once any twin is off: requeen apply -backup " + cmdline.Approve(diag.HostForked+":"+f.Node)
+}
+
+// missesWholeBackup reports whether all that a backup holds is newer than what the cluster has, as on a single server.
+func (f HostFork) missesWholeBackup(c *Cluster, b *state.Backup) bool {
+	if b == nil || len(c.Declared.Nodes) > 1 || b.IsPartial() {
+		return false
+	}
+	return !slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
+		isMissed := slices.Contains(f.SourceIDs(), d.ID()) && c.Observed.Host(f.Node).History.Lacks(b.ID, d.Run)
+		return !isMissed && d.Kind != state.DataImage && !d.Durability.IsDisposable()
+	})
+}
+
+// Unmet returns the fork as a goal that no plan reaches by itself.
+func (f HostFork) Unmet(c *Cluster, advisor cmdline.Advisor) Unmet {
+	return Unmet{Code: diag.HostForked, Node: f.Node, About: Goal{Value: f.Node + " has the newest data"},
+		Reason: f.Reason() + ". Backups of " + words.Some(f.SourceIDs()) + " do not become latest.", Remedy: f.Remedy(c, advisor)}
+}
