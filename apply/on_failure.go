@@ -116,10 +116,10 @@ func (f *failurePolicy) giveUpParts(ctx context.Context, s document.Step, failur
 }
 
 // affectsWholeRun reports whether a failure must end the whole run, rather than only one application's restore. That is
-// always so for a move, which keeps all applications in one cluster.
+// always so for a move, which keeps all applications in one cluster, and for the failed script of a copy.
 func (f *failurePolicy) affectsWholeRun(ctx context.Context, s document.Step, failure error) bool {
 	mustEnd := f.MustEndRun(ctx, failure) || f.IsStopRequested() ||
-		slices.Contains([]string{diag.RunTokenRefused, diag.StorageAway}, runerr.CodeOf(failure, ""))
+		slices.Contains([]string{diag.RunTokenRefused, diag.StorageAway, diag.ScriptFailed}, runerr.CodeOf(failure, ""))
 	var run *RunError
 	isOfJournal := errors.As(failure, &run) && runerr.TraitsOf(run).OfJournal
 	cannotContinue := f.LatestObservation.Swarm == nil || f.Plan.Move != nil || isOfJournal

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/copyof"
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/shape"
 )
@@ -21,6 +23,12 @@ func Build(in Input) (*document.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if in.Config.IsCopy() {
+		if u := copyof.CheckRequest(in); u != nil {
+			return refused(in, *u)
+		}
+		in = copyof.WithoutUnrequestedWAL(in)
+	}
 	// If the forecast parts a service from its data, the plan is made again with restraints that prevent it.
 	for restraints := (shape.NodeChangePrecautions{}); ; {
 		p, err := build(in, restraints)
@@ -34,14 +42,22 @@ func Build(in Input) (*document.Plan, error) {
 	}
 }
 
-// unlessRefused returns the plan, or one without steps if -exclude has a name that matches nothing.
+// unlessRefused returns the plan, or one without steps if -exclude has a name that matches nothing, or if a copy must not
+// run it.
 func unlessRefused(in Input, made *planner) (*document.Plan, error) {
-	unmatched := made.refusalsForUnmatchedExcludes(in.Exclude)
-	if len(unmatched) == 0 {
-		return made.Plan, nil
+	if unmatched := made.refusalsForUnmatchedExcludes(in.Exclude); len(unmatched) > 0 {
+		return refused(in, unmatched...)
 	}
+	if made.refusalOfCopy != nil {
+		return refused(in, *made.refusalOfCopy)
+	}
+	return made.Plan, nil
+}
+
+// refused returns a plan that has only some unmet goals.
+func refused(in Input, goals ...cluster.Unmet) (*document.Plan, error) {
 	p := newPlanner(in, shape.NodeChangePrecautions{})
-	for _, u := range unmatched {
+	for _, u := range goals {
 		p.AddUnmetGoal(u)
 	}
 	p.addHazardsAndSummary()
@@ -68,6 +84,9 @@ func build(in Input, restraints shape.NodeChangePrecautions) (*planner, error) {
 		if p, err = p.withMaintenance(); err != nil {
 			return nil, err
 		}
+	}
+	if in.Config.IsCopy() {
+		p.refusalOfCopy = copyof.Complete(p.Draft)
 	}
 	p.finder.WarnOfChosenCopies()
 	p.shape.AddWorkloadForecast()

@@ -11,6 +11,7 @@
 //
 // build.go lists the kinds of plans, and the phases of each. The steps are written by the packages below
 // internal: backup, recovery, shape, restore, maintenance, schedule and wal. Package apply has the same ones.
+// Package copyof adapts their plans to a cluster that is a copy of another one.
 // What a plan says is in package document.
 // Package simulation checks what those packages plan, and internal/rules/stale tells whether a plan still fits.
 //

@@ -7,6 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/backup"
+	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/hosts"
 	"github.com/requeen/requeen/plan/internal/latest"
@@ -35,7 +36,9 @@ type planner struct {
 	// invariantSim and pictureSim are two simulations of the cluster before the first step. One checks the plan's
 	// invariants, and the other draws Plan.Picture.
 	invariantSim, pictureSim *simulation.Simulation
-	skipRemainingPhases      bool // skipRemainingPhases is set to skip the remaining phases.
+	// refusalOfCopy is set if the cluster is a copy, and must not run the plan's steps.
+	refusalOfCopy       *cluster.Unmet
+	skipRemainingPhases bool // skipRemainingPhases is set to skip the remaining phases.
 }
 
 // newPlanner returns a planner with an empty draft for the configuration and observation in in.
@@ -59,6 +62,9 @@ func (p *planner) resetSubplanners() {
 	p.recovery = recovery.NewPlanner(p.Draft, p.finder, p.hosts, p.restores)
 	p.backups = backup.NewPlanner(p.Draft, p.finder, p.hosts, p.recovery)
 	p.restores.Data.AddStopAndUndoSteps = p.backups.AddStopAndUndoSteps
+	if p.In.Config.IsCopy() { // It makes no backups.
+		p.restores.Data.AddStopAndUndoSteps = func(_ data.Restore, addStopSteps func()) { addStopSteps() }
+	}
 	p.shape = shape.NewPlanner(p.Draft, p.hosts, p.restores, p.restraints)
 	p.moves = shape.NewMover(p.shape, p.finder, p.recovery, p.backups)
 	p.schedules = schedule.NewPlanner(p.Draft, p.finder, p.hosts, p.restores, p.recovery)

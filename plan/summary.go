@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/copyof"
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/maintenance"
 	"github.com/requeen/requeen/schema"
@@ -18,6 +19,9 @@ import (
 func (p *planner) summary(needs []*cluster.Need) string {
 	if m := p.Plan.Move; m != nil && m.Stage != "" {
 		return fmt.Sprintf("move from %s to %s, stage %s: %s", words.Some(m.From), words.Some(m.To), m.Stage, words.Count(len(p.Plan.Steps), "step", "steps"))
+	}
+	if p.Plan.Rollback != nil && p.In.Config.IsCopy() {
+		return copyof.Summary(p.In.Config, p.Plan.Rollback)
 	}
 	if p.Plan.Rollback != nil {
 		return p.restores.RollbackSummary()

@@ -65,6 +65,8 @@ type DataRestore struct {
 
 	// Replays are applied to the unpacked data, before those replace anything.
 	Replays []Replay
+	// Scripts run in the unpacked data after the Replays.
+	Scripts []Script
 
 	// Dump is set where a dump is restored. Release then only lets its service run.
 	Dump *state.Dump
@@ -74,6 +76,12 @@ type DataRestore struct {
 	Gone bool
 	// Routes limit RestoreFiles to the middlewares that these route files miss.
 	Routes []string
+}
+
+// Script is the run of a copy's script in one restored database. The configuration has its text.
+type Script struct {
+	Server RestoredServer
+	Began  func()
 }
 
 // StartingError is the failure of a command in a container whose server may still be starting.

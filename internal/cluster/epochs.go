@@ -15,8 +15,10 @@ func (rec *Recoveries) Lineage() lineage.Lineage {
 }
 
 func (rec *Recoveries) lineageWithTrials() lineage.Lineage {
-	l := lineage.New(LineageInput(rec.Declared, rec.membership.Identity.ID, rec.history.ObservedRepositories(),
-		time.Time{}))
+	l := lineage.Lineage{}
+	if !rec.Declared.IsCopy() { // The epochs in a copy's backups are those of its original.
+		l = lineage.New(LineageInput(rec.Declared, rec.membership.Identity.ID, rec.history.ObservedRepositories(), time.Time{}))
+	}
 	for _, n := range rec.membership.Nodes {
 		if r := n.Host.SwarmDir.Raft; Opened(r) {
 			l.AddObservedHost(r.Epoch, r.ParentEpoch, n.Declared.Name, true)

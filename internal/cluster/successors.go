@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
 )
 
 // Successor returns the declared node that corresponds to a node named in a backup, or nil. That is the node whose host
@@ -22,6 +23,9 @@ func (ms *Membership) Successor(name, nodeID string) *Node {
 		if at := slices.IndexFunc(ms.Nodes, is); at >= 0 {
 			return ms.Nodes[at]
 		}
+	}
+	if ms.Node(name) == nil && name != "" && ms.Declared.IsCopy() { // The original may have gained nodes.
+		return lists.Find(ms.Nodes, func(n *Node) bool { return n.Declared.Role == schema.RoleManager })
 	}
 	return ms.Node(name)
 }

@@ -16,12 +16,23 @@ func StoresWAL(cfg *schema.Config) bool {
 	return slices.ContainsFunc(cfg.Backups, func(b schema.Backup) bool { return b.PointInTime != nil })
 }
 
-// WALArchive returns the base backups and the WAL of a database, from the repositories of the backup block that stores
-// that WAL. The archive is empty if no block does.
+// WALRepositories returns the names of the repositories that may have a database's WAL: those of the backup block that
+// stores it, or that of a copy's original.
+func WALRepositories(cfg *schema.Config, database string) []string {
+	if cfg.IsCopy() {
+		return []string{cfg.Cluster.CopyOf.Repository}
+	}
+	if block := cfg.WALBackup(database); block != nil {
+		return block.Places()
+	}
+	return nil
+}
+
+// WALArchive returns the base backups and the WAL of a database, from its WALRepositories.
 func WALArchive(cfg *schema.Config, st *state.State, database string) walchain.Archive {
-	block := cfg.WALBackup(database)
+	names := WALRepositories(cfg, database)
 	return walchain.Of(database, lists.Filter(st.Repositories, func(r state.Repository) bool {
-		return block != nil && block.HasPlace(r.Name)
+		return slices.Contains(names, r.Name)
 	})...)
 }
 

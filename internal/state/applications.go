@@ -64,6 +64,9 @@ type Application struct {
 	// SentBack is the value of the service's label io.requeen.sent_back, with which a person acknowledges that the
 	// service has written to copies of its data on other nodes.
 	SentBack SentBack `json:"sent_back,omitempty"`
+	// CopiedWith is the value of the service's label io.requeen.copied_with, which identifies the scripts and replacements
+	// with which a copy has restored it.
+	CopiedWith string `json:"copied_with,omitempty"`
 	// HostnameBoundData is the ID of the volume or directory in which a RabbitMQ service keeps its data under a
 	// hostname that changes with each task. It is empty for any other service.
 	HostnameBoundData string `json:"-"`
@@ -388,3 +391,6 @@ func AnyMountSourceMatches(sources []string, name string) bool {
 
 // slotValuePattern matches the values of {{.Task.Slot}}: a slot number, or a node ID for a global service.
 var slotValuePattern = regexp.MustCompile(`^([0-9]+|[0-9a-z]{25})$`)
+
+// CopiedWithLabel is the label that a copy gives to the services that it restores.
+const CopiedWithLabel = "io.requeen.copied_with"

@@ -200,6 +200,8 @@ type DataRestore struct {
 	Nested []string `json:"nested,omitempty"`
 	// Replays are set for the PostgreSQL databases in the source that get their stored WAL.
 	Replays []Replay `json:"replays,omitempty"`
+	// Scripts names the databases in the source in which a copy runs its script, before the data are moved into place.
+	Scripts []string `json:"scripts,omitempty"`
 	// Dump is set for the kind database. The step's node keeps what is set aside.
 	Dump *state.Dump `json:"dump,omitempty"`
 	// Replace sets aside what is in the place. Otherwise data are put only where

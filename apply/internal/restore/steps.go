@@ -173,6 +173,7 @@ func (t *task) restoreRequest() ports.DataRestore {
 		Unheld:       t.services.NotePruneProtectionFailure,
 		Incomplete:   t.requireApprovalForMissingFiles,
 		Replays:      t.replays(),
+		Scripts:      t.scripts(),
 		Dump:         r.Dump,
 		Gone:         r.Gone,
 		MovedLinks:   r.MovedLinks,

@@ -62,12 +62,7 @@ func (t *task) startTimelines(ctx context.Context) error {
 // replays returns the step's replays of stored WAL, each with what is known of its server.
 func (t *task) replays() (replays []ports.Replay) {
 	for _, planned := range t.Step.Replays() {
-		source, _ := state.SplitSourceAndRestoreTarget(RestoredSourceID(t.Step))
-		held := t.runner.manifestEntryForSource(t.Step.DataRestore.Backup, source)
-		if d := t.Step.DataRestore; d.Inside != nil {
-			held = t.runner.manifestEntryForSource(d.Backup, d.Inside.OuterID()).Narrowed(d.Name, *d.Inside)
-		}
-		db := lists.Find(held.PostgreSQLPrimaries(), func(db state.Database) bool { return db.Name == planned.Database })
+		held, db := t.restoredPrimary(planned.Database)
 		replays = append(replays, ports.Replay{
 			Replay: planned,
 			Server: t.restoredServer(held, db),
@@ -90,17 +85,38 @@ func (t *task) replays() (replays []ports.Replay) {
 	return replays
 }
 
-// replayAwaitsImage reports whether a step's replay may need an image that the plan has yet to load. Such a step can't be
-// staged. For one that replaces data, that is assumed only if the image is known to be its server's.
+// restoredPrimary returns the backup's records of the step's source, and of the named PostgreSQL primary in it.
+func (t *task) restoredPrimary(name string) (state.BackupData, state.Database) {
+	source, _ := state.SplitSourceAndRestoreTarget(RestoredSourceID(t.Step))
+	held := t.runner.manifestEntryForSource(t.Step.DataRestore.Backup, source)
+	if d := t.Step.DataRestore; d.Inside != nil {
+		held = t.runner.manifestEntryForSource(d.Backup, d.Inside.OuterID()).Narrowed(d.Name, *d.Inside)
+	}
+	return held, lists.Find(held.PostgreSQLPrimaries(), func(db state.Database) bool { return db.Name == name })
+}
+
+// scripts returns the scripts that a copy runs in the step's source.
+func (t *task) scripts() []ports.Script {
+	return lists.Map(t.Step.DataRestore.Scripts, func(name string) ports.Script {
+		return ports.Script{
+			Server: t.restoredServer(t.restoredPrimary(name)),
+			Began:  func() { t.Note(t.Step, "Running the script of %s", name) },
+		}
+	})
+}
+
+// replayAwaitsImage reports whether a step's replay or script may need an image that the plan has yet to load. Such a step
+// can't be staged. For one that replaces data, that is assumed only if the image is known to be its server's.
 func (r *Runner) replayAwaitsImage(s document.Step) bool {
-	replays := r.task(s).replays()
-	return len(replays) > 0 && slices.ContainsFunc(r.Plan.Steps, func(load document.Step) bool {
+	servers := append(lists.Map(r.task(s).replays(), func(o ports.Replay) ports.RestoredServer { return o.Server }),
+		lists.Map(r.task(s).scripts(), func(o ports.Script) ports.RestoredServer { return o.Server })...)
+	return len(servers) > 0 && slices.ContainsFunc(r.Plan.Steps, func(load document.Step) bool {
 		if load.Kind != document.LoadImage {
 			return false
 		}
 		image := r.manifestEntryForSource(load.DataRestore.Backup, RestoredSourceID(load)).Image
-		isOfServer := func(replay ports.Replay) bool { return image != nil && image.ID == replay.Server.Database.Image }
-		return s.Risk != document.Destructive || slices.ContainsFunc(replays, isOfServer)
+		isOfServer := func(o ports.RestoredServer) bool { return image != nil && image.ID == o.Database.Image }
+		return s.Risk != document.Destructive || slices.ContainsFunc(servers, isOfServer)
 	})
 }
 

@@ -261,6 +261,11 @@ const (
 
 	ExcludedDataMissing = "RQ511"
 
+	CopyNotPlanned = "RQ550"
+	CopyReachesOut = "RQ551"
+	ScriptFailed   = "RQ552"
+	CopyFollows    = "RQ553"
+
 	KeyNotDelivered    = "RQ414"
 	RepositoryEmptied  = "RQ420"
 	DataUsed           = "RQ421"
@@ -1115,6 +1120,21 @@ var codes = []Code{
 		"The time lies in none of the windows that the database's backups and stored WAL cover. requeen does not choose " +
 			"another time for you.",
 		"Name a time in one of the windows, or a backup's ID. To see the windows: requeen status"},
+	{CopyNotPlanned, Refusal, "The applications of a copy can't be restored",
+		"A cluster with a copy_of block restores whole applications into a swarm of its own. It refuses a plan in which " +
+			"a script or a replacement would have no effect, or that could change the original.",
+		"Follow the message, and plan again."},
+	{CopyReachesOut, Hazard, "A copy can reach what its original reaches",
+		"The copy's services get the original's secrets, configs and environment variables, and requeen does not limit " +
+			"their network. They may send mail, charge customers, or write to the original's external databases.",
+		"Replace credentials with secrets and environment in the copy_of block, or block the copy's outgoing traffic."},
+	{CopyFollows, Notice, "A second plan restores the applications of a copy",
+		"The first plan of a copy only creates its swarm. The applications can be planned once that swarm exists.",
+		"requeen apply shows that plan next, and asks again."},
+	{ScriptFailed, Refusal, "The script of a copy has failed",
+		"A script in the copy_of block runs in the restored files of its database, before those are moved into place. " +
+			"If it fails, the files are removed, and the run starts no service.",
+		"Fix the script, and repeat the command."},
 	{WALNotReplayed, Refusal, "The WAL of a database could not be replayed",
 		"The replay has failed, or has ended before its target. It works on a copy, so the current data is unchanged.",
 		"Restore to an earlier time, or name the backup's ID to restore it without WAL."},

@@ -34,11 +34,18 @@ func DatabasesWithWAL(cfg *schema.Config, st *state.State, backup string, held s
 		if db.Name == "" { // the server was stopped during the backup
 			db = st.PostgreSQLAsOf(backup, held.ID(), db.Directory)
 		}
-		if cfg.WALBackup(db.Name) != nil {
+		if cfg.WALBackup(db.Name) != nil || cfg.IsCopy() && mayHaveWAL(st, db.Name) {
 			names = append(names, db.Name)
 		}
 	}
 	return names
+}
+
+// mayHaveWAL reports whether a repository has WAL of a database, or can't list its WAL.
+func mayHaveWAL(st *state.State, database string) bool {
+	return slices.ContainsFunc(st.Repositories, func(r state.Repository) bool {
+		return r.WALProblem != nil || slices.ContainsFunc(r.WAL, func(s state.WALStream) bool { return s.Database == database })
+	})
 }
 
 // HasOnlyDatabase reports whether a copy has at most one server and one application. Otherwise an older base backup

@@ -54,10 +54,19 @@ func (c *Commands) Apply(ctx context.Context, opts ApplyOptions, known observati
 			return c.checkAndReport(ctx, opts, planned.progress, err)
 		}
 		progress, err = c.execute(ctx, approved, planned.progress, waiter)
+		if err == nil && c.hasCreatedEmptyCopy(opts, approved.Plan) {
+			continue
+		}
 		if !waiter.ShouldReplanAfterWait(err) { // otherwise a run that was waited for has changed the cluster
 			return c.checkAndReport(ctx, opts, progress, err)
 		}
 	}
+}
+
+// hasCreatedEmptyCopy reports whether a finished plan has made the swarm of a copy, and the command goes on with the plan
+// of its applications. A digest approves only one plan.
+func (c *Commands) hasCreatedEmptyCopy(opts ApplyOptions, finished *document.Plan) bool {
+	return c.ws.Config().IsCopy() && finished.Creates() && opts.ApprovedPlanDigest == ""
 }
 
 // ValidateApprovals returns an error for a value of -approve that is unknown. Apply and ApplyFile take its result, so that

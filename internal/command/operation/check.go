@@ -113,8 +113,14 @@ func (c *Commands) printRecordedApprovals(codes, dataIDs []string, splitData str
 	}
 }
 
+func isSecondPlanOfCopy(h document.Hazard) bool { return h.Code == diag.CopyFollows }
+
 // tasksLeftToNextApply returns a task for each goal that a recovery or a restore leaves to the next apply.
 func tasksLeftToNextApply(p *document.Plan) (tasks []document.Hazard) {
+	if second := lists.Filter(p.Hazards, isSecondPlanOfCopy); len(second) > 0 {
+		second[0].Remedy = "To continue"
+		return append(tasks, second[0].AsTask(document.TaskRequired, "requeen apply"))
+	}
 	for _, u := range lists.Filter(p.Unmet, func(u cluster.Unmet) bool { return u.IsFollowUp }) {
 		task := document.Hazard{Code: u.Code, Node: u.Node, Text: describeGoalLeftToNextApply(u), Remedy: "To continue"}
 		switch u.Code {

@@ -44,6 +44,7 @@
 //	containers, panels, rollback, undo, drill     TestRoundTrip
 //	two nodes, slots, subpaths, other engines     TestRoundTripOfTwoNodes
 //	move                                          TestMoveOfAServer
+//	a masked copy and its refresh                 TestCopy
 //	stores with several members                   TestMembers
 //	a rolling reboot under clients                TestRollingReboot
 //	schedule                                      TestSchedule

@@ -320,6 +320,10 @@ func dataActionText(step document.Step) string {
 		return "start " + namesOrCount(services, "services")
 	case step.Kind == document.ArchiveData:
 		return data.Words(step.Kind)
+	case len(restore.Scripts) > 0 && len(restore.Replays) > 0:
+		return "restore " + sourceID(step) + ", replay its WAL, and run its script"
+	case len(restore.Scripts) > 0:
+		return "restore " + sourceID(step) + ", and run its script"
 	case len(restore.Replays) > 0:
 		return "restore " + sourceID(step) + ", and replay its WAL"
 	case step.Kind == document.RestoreVolume && step.RestoresData() && restore.Dump == nil:

@@ -148,7 +148,7 @@ func (c *comparison) creation() {
 		c.add(SwarmGone, "", "No manager of the new swarm answers any more")
 	default:
 		for _, r := range c.st.Repositories {
-			if why := r.WhyNotEmpty(); why != "" {
+			if why := r.WhyNotEmpty(); why != "" && !r.IsReadOnly { // A copy only reads its original's backups.
 				c.add(RepositoryGone, "", "%s", why)
 			}
 		}

@@ -26,6 +26,9 @@ import (
 // IsolatedCommandFilesPath is the directory in which the temporary container of a drill's command receives its files.
 const IsolatedCommandFilesPath = "/requeen-drill"
 
+// IsolatedCommandInputPath is the file in which a command finds its IsolatedCommand.Input.
+const IsolatedCommandInputPath = "/requeen-input"
+
 // isolatedCommandHolderLabelValue is the value of state.HolderLabel on the container that runs a drill's isolated command.
 const isolatedCommandHolderLabelValue = "a drill"
 
@@ -59,6 +62,8 @@ type IsolatedCommand struct {
 	// UIDAndGID has the form UID:GID.
 	UIDAndGID string
 	Command   []string
+	// Input, if set, is put into IsolatedCommandInputPath. Unlike Command, it may be large or secret.
+	Input string
 	// FilesArchive is a tar archive, which is unpacked in IsolatedCommandFilesPath. If it is nil, that directory is in
 	// memory, and any user may write to it.
 	FilesArchive io.Reader
@@ -190,14 +195,19 @@ func sendHeartbeats(ctx context.Context, to io.Writer) {
 	}
 }
 
-// rootArchive returns a tar archive with the EmptyDirectories, and an /etc/passwd that has an entry for the command's
-// user. A service may run as a user that its image does not define, and PostgreSQL's programs look up that user's name.
+// rootArchive returns a tar archive with the Input, the EmptyDirectories, and an /etc/passwd that has an entry for the
+// command's user. A service may run as a user that its image does not define, and PostgreSQL's programs look
+// up that user's name.
 func (t IsolatedCommand) rootArchive() io.Reader {
 	var archive bytes.Buffer
 	text := fmt.Sprintf("root:x:0:0::/:/bin/sh\nrequeen:x:%s::/:/bin/sh\n", t.UIDAndGID)
 	w := tar.NewWriter(&archive)
 	_ = w.WriteHeader(&tar.Header{Name: "etc/passwd", Mode: 0o644, Size: int64(len(text))})
 	_, _ = io.WriteString(w, text)
+	if t.Input != "" {
+		_ = w.WriteHeader(&tar.Header{Name: path.Base(IsolatedCommandInputPath), Mode: 0o644, Size: int64(len(t.Input))})
+		_, _ = io.WriteString(w, t.Input)
+	}
 	if t.EmptyDirectories != nil {
 		header := tar.Header{Typeflag: tar.TypeDir, Mode: 0o700}
 		_, _ = fmt.Sscanf(t.UIDAndGID, "%d:%d", &header.Uid, &header.Gid)

@@ -53,6 +53,7 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 	l.confirmHistories(ctx, rows, s.Repositories)
 	slices.SortFunc(rows, byName)
 	s.Swarm, s.SwarmProblem = l.swarm(ctx, rows)
+	adoptHistoryOfOriginal(cfg, s)
 	if o.Drilled != nil && s.Swarm != nil {
 		s.Repositories[0].Backups[0].SwarmID = s.Swarm.ID
 	}

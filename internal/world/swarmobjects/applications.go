@@ -152,6 +152,7 @@ func applicationFromSpec(s *swarm.Service) state.Application {
 	a.Excluded = a.Excluded || state.OptsOutOfBackup(c.Labels)
 	a.Store = cmp.Or(s.Spec.Labels[state.ReplicatedStoreLabel], c.Labels[state.ReplicatedStoreLabel])
 	a.SentBack = state.SentBack(s.Spec.Labels[state.ReturnedToDataNodeLabel])
+	a.CopiedWith = s.Spec.Labels[state.CopiedWithLabel]
 	a.MayShrink = cmp.Or(s.Spec.Labels[state.MayShrinkLabel], c.Labels[state.MayShrinkLabel])
 	a.HostnameBoundData = rabbitMQDataIDIfHostnameUnstable(s)
 	for _, m := range c.Mounts {

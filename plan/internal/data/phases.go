@@ -64,10 +64,11 @@ func (p *Planner) AddRestoreSteps(r Restore) {
 }
 
 // needsResumeRecordInSwarm reports whether the swarm must keep a record of r, so that an interrupted run can be continued. A
-// dump needs one even if no service is stopped, because an interruption leaves it half loaded.
+// dump needs one even if no service is stopped, because an interruption leaves it half loaded. So does a copy, which
+// would otherwise take an application with only some of its services for complete.
 func (p *Planner) needsResumeRecordInSwarm(r Restore) bool {
 	return len(r.serviceNamesToStop())+len(r.dumpSources())+len(r.Containers)+len(r.PartsTakenOverByRestoreID) > 0 ||
-		p.stopsContainers(r) || r.PostponesData()
+		p.stopsContainers(r) || r.PostponesData() || r.Purpose == PurposeRollback && p.In.Config.IsCopy()
 }
 
 func (p *Planner) stopsContainers(r Restore) bool {

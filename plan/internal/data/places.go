@@ -315,6 +315,9 @@ func (p *DestinationResolver) resolveSourceDestination(
 		return refuse(diag.DataUnfit, "",
 			fmt.Sprintf("Write replaces = [%q] into the node that takes its place.", held.Node),
 			"%s was on %s, which is not in the configuration", id, held.Node)
+	case !placed && held.Dump != nil && p.In.Config.IsCopy():
+		return refuse(diag.DataUnfit, "", "Let the original back up the database's volume too.",
+			"Backup %s holds %s only as a dump, and a copy restores only a database's files", b.ID, id)
 	case !placed && held.Dump != nil:
 		return refuse(diag.DataUnfit, "",
 			fmt.Sprintf("Declare database %q in backup %q, with service = %q.", held.Name, b.Backup, held.Dump.Service),

@@ -50,7 +50,7 @@ func (p Planner) Reaches(backup string, held state.BackupData, database string, 
 
 // ReplayTo returns the replay of a database up to a time that its copy reaches.
 func (p Planner) ReplayTo(backup string, held state.BackupData, database string, target time.Time) document.Replay {
-	replay := document.Replay{Database: database, Target: target.UTC(), Repositories: p.Cluster.Declared.WALBackup(database).Places()}
+	replay := document.Replay{Database: database, Target: target.UTC(), Repositories: cluster.WALRepositories(p.Cluster.Declared, database)}
 	base, _ := walchain.BaseIn(backup, held, database)
 	_, isStored := p.archiveOf(database).RouteTo(base, target)
 	if s, isLive := p.liveServer(database); isLive && !isStored {
@@ -64,7 +64,7 @@ func (p Planner) ReplayAll(backup string, held state.BackupData, database string
 	archive := p.archiveOf(database)
 	base, isBase := walchain.BaseIn(backup, held, database)
 	route, hasRoute := archive.RouteTo(base, time.Time{})
-	replay := document.Replay{Database: database, StoredUntil: route.To, Repositories: p.Cluster.Declared.WALBackup(database).Places()}
+	replay := document.Replay{Database: database, StoredUntil: route.To, Repositories: cluster.WALRepositories(p.Cluster.Declared, database)}
 	return replay, isBase && (hasRoute || len(archive.Unlisted) == len(replay.Repositories))
 }
 

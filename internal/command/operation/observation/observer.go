@@ -69,6 +69,9 @@ func (o *Observer) Observe(ctx context.Context, options observe.Options) (*state
 		ws.SuggestAsOfOnce(ctx)
 	}
 	o.VanishedBackupDetector.addVanishedBackups(earlierCensus, st.Repositories)
+	if ws.Config().IsCopy() {
+		placeDataOnLocalDisks(st.Repositories)
+	}
 	schedulespec.AddScheduleDriftToObservation(ctx, ws, st)
 	return st, err
 }

@@ -199,6 +199,7 @@ func (b *builder) planCutOver(ctx context.Context) (*document.Plan, error) {
 // planFromObservationFile plans from the observation in a file. It fails if the plan would give a node a label whose
 // value the file hides.
 func (b *builder) planFromObservationFile(recorded *state.State) (*document.Plan, error) {
+	b.request = b.request.resolvedForCopy(b.ws.Config(), recorded)
 	p, err := b.build(recorded, recorded.ObservedAt)
 	if err != nil {
 		return nil, err
@@ -265,6 +266,7 @@ func (b *builder) planOnceQuorumIsKnown(ctx context.Context, options observe.Opt
 // planUntilQuestionsAnswered plans from one observation. Planning does no I/O, so a plan may contain questions instead.
 // Their answers are added to the observation, and the plan is built again until none is left.
 func (b *builder) planUntilQuestionsAnswered(ctx context.Context, st *state.State) (*document.Plan, error) {
+	b.request = b.request.resolvedForCopy(b.ws.Config(), st)
 	b.addCachedAnswers(st)
 	b.basis.Approvals = b.basis.Approvals.WithReplacedDirectoriesAccepted(b.ws.Config(), st)
 	b.testRepositoryAccessForRecovery(ctx, st)

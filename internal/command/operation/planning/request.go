@@ -98,9 +98,23 @@ func (r Request) ForResumeComparison(digest string) asked.Wish {
 		Files: r.filePaths(), Digest: digest}
 }
 
+// resolvedForCopy returns the request with the flags that it means if the cluster is a copy.
+func (r Request) resolvedForCopy(cfg *schema.Config, st *state.State) Request {
+	hasOtherPurpose := r.Backup || r.CutOver || r.Reboot != "" || r.ReplaceCredentials || len(r.Targets) > 0 || r.OnlyPrune
+	if !cfg.IsCopy() || hasOtherPurpose {
+		return r
+	}
+	flags := plan.ResolveCopyRequest(cfg, st, plan.CopyRequest{Create: r.CreateSwarm, Restore: r.Restore, Only: r.Only})
+	r.CreateSwarm, r.Restore, r.Only = flags.Create, flags.Restore, flags.Only
+	if r.CreateSwarm {
+		r.Exclude = nil
+	}
+	return r
+}
+
 // observeOptions returns what has to be observed for the request's plan.
 func (r Request) observeOptions(cfg *schema.Config) observe.Options {
-	isRestore := r.Restore != ""
+	isRestore := r.Restore != "" || cfg.IsCopy()
 	return observe.Options{
 		Containers: isRestore,
 		Links:      isRestore || r.MoveStageRequest.Stage != "",

@@ -185,6 +185,11 @@ func (s *resumption) resumeOne(ctx context.Context, run workspace.InterruptedRun
 		ws.PrintfWrappedUnlessJSON("A new plan takes over from the interrupted run: %s\n", run.Plan.Summary)
 		s.result.Boots = run.Plan.Boots()
 		return s.close(ctx, run)
+	case ws.Config().IsCopy() && !run.Running && run.Plan.ConfigSHA256 != ws.Config().SHA256:
+		// The run may lack a script, or have data in place that an earlier one has masked.
+		ws.PrintfWrappedUnlessJSON("The interrupted run does not continue, because the configuration has changed: %s\n",
+			run.Plan.Summary)
+		return s.close(ctx, run)
 	case isInterruptedDumpRestoreUnwanted(ws.Config(), s.options, run):
 		ws.PrintfWrappedUnlessJSON(
 			"The interrupted run does not continue, because its database block or your request has changed: %s\n",

@@ -31,6 +31,7 @@ func (w *Workspace) EffectsOptions() reach.Options {
 		Now:                  w.Now,
 		MaxAgeByBackupBlock:  map[string]time.Duration{},
 		InDrillSandbox:       w.backupBeingDrilled != nil,
+		CopyOf:               cfg.Cluster.CopyOf,
 		ConfiguredUnlockKey: func() (string, bool) {
 			key := w.config.Cluster.UnlockKey
 			if !key.Known() {

@@ -34,6 +34,11 @@ func (reader *Reader) backedUpContainerDefinitions(
 	if err != nil {
 		return nil, err
 	}
+	if reader.Reach.CopyOf != nil {
+		for id, d := range stored {
+			stored[id] = d.ForCopy()
+		}
+	}
 	reader.Opened.containers.Set(backup, stored)
 	return stored, nil
 }

@@ -16,19 +16,19 @@ import (
 )
 
 // FindBackedUpSource returns a backup's record of the source that d restores, and the stored object that contains the
-// source's data. In a drill's sandbox, every volume is returned as a plain local volume.
+// source's data. In a drill's sandbox and in a copy, every volume is returned as a plain local volume.
 func (reader *Reader) FindBackedUpSource(
 	ctx context.Context, repo backupReader, d ports.DataRestore,
 ) (state.BackupData, state.StoredObject, error) {
 	held, stored, err := findBackedUpSource(ctx, repo, d)
-	if reader.Reach.InDrillSandbox {
+	if reader.Reach.InDrillSandbox || reader.Reach.CopyOf != nil {
 		held = WithPlainLocalStorage(held)
 	}
 	return held, stored, err
 }
 
 // WithPlainLocalStorage returns a source without its volume driver, driver options and shared storage, so that a drill
-// restores it to plain local storage.
+// or a copy restores it to plain local storage.
 func WithPlainLocalStorage(d state.BackupData) state.BackupData {
 	d.Driver, d.Options, d.Mounted, d.Shared = "", nil, false, false
 	if d.Kind == state.DataVolume {

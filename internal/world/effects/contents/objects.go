@@ -56,6 +56,9 @@ func (reader *Reader) ObjectsOf(ctx context.Context, name, id string) (*swarmobj
 	if reader.Reach.InDrillSandbox {
 		held, _ = engine.IsolateObjectsForDrill(held)
 	}
+	if copyOf := reader.Reach.CopyOf; copyOf != nil {
+		held.AdaptToCopy(copyOf, len(reader.Reach.Nodes))
+	}
 	reader.Opened.objects.Set(id, held)
 	return held, nil
 }

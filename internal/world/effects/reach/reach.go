@@ -19,6 +19,7 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/source"
+	"github.com/requeen/requeen/schema"
 )
 
 // Reach holds one run's connections to hosts, Docker engines and repositories. Its methods may be called concurrently.
@@ -274,4 +275,6 @@ type Options struct {
 	// InDrillSandbox is set if Pool connects to a drill's sandbox. All definitions and volumes are then stripped of whatever
 	// could affect production.
 	InDrillSandbox bool
+	// CopyOf is set if the cluster is a copy. The definitions and volumes in backups are then adapted to it.
+	CopyOf *schema.CopyOf
 }

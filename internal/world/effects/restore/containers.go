@@ -90,9 +90,11 @@ func (e *Effects) readBackedUpDefinitions(ctx context.Context, r ports.Container
 		if err != nil {
 			return nil, err
 		}
-		if e.Reach.InDrillSandbox {
-			for id, d := range definitions {
+		for id, d := range definitions {
+			if e.Reach.InDrillSandbox {
 				definitions[id], _ = d.IsolateForDrill()
+			} else if e.Reach.CopyOf != nil {
+				definitions[id] = d.ForCopy()
 			}
 		}
 		for i, c := range r.List {

@@ -121,7 +121,7 @@ func (e *Effects) RestoreData(ctx context.Context, d ports.DataRestore, progress
 			}
 			return d.Replacing()
 		}
-		r = e.withReplays(r, d, held, progress)
+		r = e.withReplaysAndScripts(r, d, held, progress)
 		e.stageFromAdvanceCopies(ctx, repo, []ports.DataRestore{d}, []host.DataRestore{r}, progress)
 		done, err := e.restoreOrSalvage(ctx, repo, h, d, held, r, progress)
 		e.asides.add(d.Node, r, done.Asides)

@@ -23,12 +23,12 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// withReplays returns r with the replay of d's stored WAL as its preparation. The replay works on the staged copy, so
-// the current data stay in place if it fails.
-func (e *Effects) withReplays(
+// withReplaysAndScripts returns r with the replay of d's stored WAL, and then its scripts, as its preparation. They work
+// on the staged copy, so the current data stay in place if one fails.
+func (e *Effects) withReplaysAndScripts(
 	r host.DataRestore, d ports.DataRestore, held state.BackupData, progress func(ports.StoreProgress),
 ) host.DataRestore {
-	if len(d.Replays) == 0 {
+	if len(d.Replays)+len(d.Scripts) == 0 {
 		return r
 	}
 	r.SHA256 += "+" + d.RestoreID // No other restore may take the replayed files for the backup's.
@@ -44,6 +44,11 @@ func (e *Effects) withReplays(
 			}
 			if err := e.replayStoredWAL(ctx, d, held, replay, staged); err != nil {
 				return cmp.Or(ctx.Err(), replayFailure(d, replay, err))
+			}
+		}
+		for _, script := range d.Scripts {
+			if err := e.runScript(ctx, d, script, staged); err != nil {
+				return cmp.Or(ctx.Err(), scriptFailure(d, script, err))
 			}
 		}
 		return nil

@@ -82,6 +82,9 @@ const swarmObjectsPerGuard = 100
 // BringBack creates or updates swarm objects, such as services, networks and secrets, from their definitions in a
 // backup. After each batch it calls progress with the number of objects done.
 func (e *Effects) BringBack(ctx context.Context, o ports.ObjectsBack, progress func(done int)) error {
+	if copyOf := e.Reach.CopyOf; copyOf != nil && len(copyOf.UnsetReplacements()) > 0 { // in a resumed run
+		return errors.New("the copy_of block reads an environment variable that is not set")
+	}
 	held, err := e.Contents.ObjectsOf(ctx, o.Repository, o.Backup)
 	if err != nil {
 		return err

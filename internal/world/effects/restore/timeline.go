@@ -99,6 +99,8 @@ type replay struct {
 	stagedPath string
 	// tablespaces are the directories that the replay of stored WAL needs in its container.
 	tablespaces []string
+	// input is the script that the command runs. Such a command must not be skipped.
+	input string
 }
 
 func (r *replay) timelineStart() database.TimelineStart {
@@ -229,7 +231,7 @@ func (r *replay) run(
 	err := r.effects.Reach.OnEngineFor(ctx, r.restore.Node, limit, func(ctx context.Context, c *engine.Client) (err error) {
 		status, err = c.RunIsolatedCommand(ctx, engine.IsolatedCommand{
 			Name: name, Image: r.image, UIDAndGID: user, Command: command, Mounts: mounts, Stdout: &stdout, Stderr: &stderr,
-			EmptyDirectories: func() []string { return r.tablespaces },
+			EmptyDirectories: func() []string { return r.tablespaces }, Input: r.input,
 		})
 		return err
 	})
@@ -240,7 +242,7 @@ func (r *replay) run(
 		return "", err
 	case err != nil:
 		return "", &ports.TimelineError{Cause: err.Error()}
-	case status == database.ExitStatusMissingTool && r.server.Database.Program == "":
+	case status == database.ExitStatusMissingTool && r.server.Database.Program == "" && r.input == "":
 		return "", nil // No server was seen on these files, and this image can't run one, as after a major upgrade.
 	case status != 0:
 		said := strings.Join(strings.Fields(string(stderr.Kept)), " ")

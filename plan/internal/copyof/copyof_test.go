@@ -1,0 +1,164 @@
+package copyof_test
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+func copyOfShop() *schema.CopyOf {
+	return &schema.CopyOf{Cluster: "original", Applications: []string{"shop"},
+		SQL: map[string]string{"shop_web": "update customers set email = 'nobody@example.com';"}}
+}
+
+func filesOfShop(in *plan.Input) *state.BackupData {
+	return &in.State.Repositories[0].Backups[0].Data[0]
+}
+
+// makeCopy turns the input of a rollback into that of a refresh, in which shop_web is a PostgreSQL with a secret.
+func makeCopy(in *plan.Input) {
+	in.Config.Cluster.CopyOf, in.Config.Backups = copyOfShop(), nil
+	in.Config.Cluster.CopyOf.Repository = in.Config.Repositories[0].Name
+	in.State.Swarm.CreatedAs = in.Config.Cluster.Name
+	filesOfShop(in).Databases = []state.Database{
+		{Kind: state.PostgreSQL, Name: "shop_web", Method: state.ByBaseBackup, Directory: "."}}
+	parts := &in.State.Parts[0]
+	parts.Held[1].Needs = []string{"secret.shop_key"}
+	parts.Held = append(parts.Held, external("s1", "shop_key"), external("s2", "blog_key"))
+}
+
+// external returns a secret that belongs to no stack.
+func external(id, name string) state.Spec {
+	secret := plantest.HeldObject("secret", id, name)
+	delete(secret.Fields, "labels."+state.StackLabel)
+	return secret
+}
+
+func TestRefresh(t *testing.T) {
+	settings := func(in *plan.Input) *schema.CopyOf { return in.Config.Cluster.CopyOf }
+	replaces := func(name string, value schema.Secret) func(*plan.Input) {
+		return func(in *plan.Input) { settings(in).Secrets = map[string]schema.Secret{name: value} }
+	}
+	known := schema.NewSecret("for staging")
+	for name, c := range map[string]struct {
+		edit    func(*plan.Input)
+		scripts string
+		refuses bool
+		says    string
+	}{
+		"masked":     {scripts: "shop_web", says: "and its secret shop_key."},
+		"unmasked":   {edit: func(in *plan.Input) { settings(in).SQL = nil }, says: "No script runs in PostgreSQL of shop_web."},
+		"new secret": {edit: replaces("shop_key", known), scripts: "shop_web", says: "configs of original. Replaced: shop_key."},
+		"an unused secret of the stack": {scripts: "shop_web", says: "secrets shop_key and shop_old.", edit: func(in *plan.Input) {
+			in.State.Parts[0].Held = append(in.State.Parts[0].Held, plantest.HeldObject("secret", "s4", "shop_old"))
+		}},
+		"stored WAL is not replayed": {scripts: "shop_web", edit: func(in *plan.Input) {
+			in.Restore, in.State.Repositories[0].WALProblem = "latest", &state.Problem{Text: "unlisted"}
+		}},
+
+		"a misspelt secret": {edit: replaces("shop_ky", known), refuses: true, says: "Did you mean shop_key?"},
+		"an unset secret":   {edit: replaces("shop_key", schema.UnknownSecret()), refuses: true, says: "secret shop_key is not set"},
+		"the original's secret is in use": {refuses: true, says: "docker secret rm shop_key", edit: func(in *plan.Input) {
+			replaces("shop_key", known)(in)
+			live := plantest.HeldObject("secret", "s3", "shop_key")
+			live.Fields["data"] = state.SpecField{SHA256: "s3"}
+			in.State.Parts[0].Live = append(in.State.Parts[0].Live, live)
+		}},
+		"a misspelt service": {refuses: true, says: "Did you mean shop_web?", edit: func(in *plan.Input) {
+			settings(in).Environment = map[string]map[string]schema.Secret{"shop_wb": {"MODE": known}}
+		}},
+		"a misspelt database": {refuses: true, says: "Did you mean shop_web?", edit: func(in *plan.Input) {
+			settings(in).SQL = map[string]string{"shop_wb": "select 1"}
+		}},
+		"another kind": {refuses: true, says: "only PostgreSQL", edit: func(in *plan.Input) {
+			filesOfShop(in).Databases[0].Kind = "redis"
+		}},
+		"a standby": {refuses: true, says: "would keep the unmasked rows", edit: func(in *plan.Input) {
+			filesOfShop(in).Databases[0].Role = "secondary"
+		}},
+		"a stopped server": {refuses: true, says: "not known which script", edit: func(in *plan.Input) {
+			filesOfShop(in).Databases, filesOfShop(in).Instances = nil, []state.Instance{{Kind: state.PostgreSQL, Directory: "."}}
+		}},
+		"a volume alone": {refuses: true, says: "whole applications", edit: func(in *plan.Input) {
+			in.Only = []string{"volume.shop_files"}
+		}},
+		"the whole swarm": {refuses: true, says: "whole applications", edit: func(in *plan.Input) { in.Only = nil }},
+		"an application that is not selected": {refuses: true, says: "blog is not among", edit: func(in *plan.Input) {
+			in.Only = []string{"application.blog"}
+		}},
+		"somebody else's swarm": {refuses: true, says: "did not create for this copy", edit: func(in *plan.Input) {
+			in.State.Swarm.CreatedAs = ""
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := plantest.BadRelease(t, "application.shop", "", func(in *plan.Input) {
+				if makeCopy(in); c.edit != nil {
+					c.edit(in)
+				}
+			})
+			var scripts []string
+			for _, s := range p.Steps {
+				if len(s.Replays()) > 0 || s.IsForUndo() {
+					t.Errorf("step %d: %s", s.ID, s.Reason)
+				}
+				if s.DataRestore != nil {
+					scripts = append(scripts, s.DataRestore.Scripts...)
+				}
+			}
+			text := plantest.AllWords(p)
+			isRefused := len(p.Steps) == 0 && strings.Contains(text, diag.CopyNotPlanned)
+			if isRefused != c.refuses || strings.Join(scripts, " ") != c.scripts || !strings.Contains(text, c.says) {
+				t.Errorf("refused: %v, scripts: %v; want %q in:\n%s", isRefused, scripts, c.says, text)
+			}
+			for _, hidden := range []string{"nobody@example.com", "for staging", "blog_key"} {
+				if strings.Contains(text, hidden) {
+					t.Errorf("the plan shows %q:\n%s", hidden, text)
+				}
+			}
+		})
+	}
+}
+
+func TestResolve(t *testing.T) {
+	running := func(services ...state.Application) *state.State {
+		return &state.State{Swarm: &state.Swarm{Applications: services}}
+	}
+	shop := func(label string) state.Application {
+		return state.Application{Name: "shop_web", Stack: "shop", CopiedWith: label}
+	}
+	current := copyOfShop().Digest()
+	restoresShop := plan.CopyRequest{Restore: "latest", Only: []string{"application.shop"}}
+	stopped := &state.State{Hosts: []state.Host{{Looked: state.Present, SwarmDir: state.SwarmDir{Presence: state.Present}}}}
+	for name, c := range map[string]struct {
+		observed    *state.State
+		copiesAll   bool
+		asked, want plan.CopyRequest
+	}{
+		"empty hosts":            {observed: &state.State{}, want: plan.CopyRequest{Create: true}},
+		"empty hosts and a time": {observed: &state.State{}, asked: plan.CopyRequest{Restore: "2h"}, want: plan.CopyRequest{Create: true}},
+		"Docker is stopped":      {observed: stopped},
+		"an empty swarm":         {observed: running(), asked: plan.CopyRequest{Create: true}, want: restoresShop},
+		"another service":        {observed: running(state.Application{Name: "mailpit"}), want: restoresShop},
+		"a finished copy":        {observed: running(shop(current))},
+		"a later deployment":     {observed: running(shop(""))},
+		"another script":         {observed: running(shop("000000-000000")), want: restoresShop},
+		"a refresh":              {observed: running(shop(current)), asked: plan.CopyRequest{Restore: "latest"}, want: restoresShop},
+		"all, finished":          {observed: running(shop(current)), copiesAll: true},
+		"all, empty": {observed: running(), copiesAll: true,
+			want: plan.CopyRequest{Restore: "latest", Only: []string{"application.*"}}},
+	} {
+		cfg := &schema.Config{Cluster: schema.Cluster{CopyOf: copyOfShop()}}
+		if c.copiesAll {
+			cfg.Cluster.CopyOf.Applications = nil
+		}
+		if got := plan.ResolveCopyRequest(cfg, c.observed, c.asked); !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}

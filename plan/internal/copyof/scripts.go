@@ -1,0 +1,121 @@
+package copyof
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/cmdline"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
+)
+
+const leaveOutApplication = "Leave its application out of the copy, or remove the script if the copy may have the data unmasked."
+
+// addScripts gives each step that restores a database's files the script of that database. It refuses a step that
+// might bring those rows without the script.
+func (p planner) addScripts() *cluster.Unmet {
+	for i := range p.Plan.Steps {
+		s := &p.Plan.Steps[i]
+		if s.Kind != document.RestoreVolume || len(p.copyOf.SQL) == 0 {
+			continue
+		}
+		held := p.sourceOf(s.DataRestore)
+		if u := p.checkMaskable(s.DataRestore.Backup, held); u != nil {
+			return u
+		}
+		for _, db := range held.PostgreSQLPrimaries() {
+			if p.hasScript(db.Name) {
+				text := "Runs the script of " + db.Name + " without a network, before the data is moved into place."
+				s.DataRestore.Scripts = append(s.DataRestore.Scripts, db.Name)
+				s.Reason += " " + text + " If it fails, that data is removed, and nothing starts."
+			}
+		}
+	}
+	return nil
+}
+
+func (p planner) hasScript(server string) bool { return p.copyOf.SQL[server] != "" }
+
+func (p planner) backup(id string) *state.Backup {
+	return new(lists.Find(p.Cluster.Observed.Repositories[0].Backups, func(b state.Backup) bool { return b.ID == id }))
+}
+
+// sourceOf returns the backup's record of the source that a step restores.
+func (p planner) sourceOf(d *document.DataRestore) state.BackupData {
+	id := d.Kind + "." + d.Name
+	if d.Inside != nil {
+		id = d.Inside.OuterID()
+	}
+	held := lists.Find(p.backup(d.Backup).Data, func(o state.BackupData) bool { return o.ID() == id })
+	if d.Inside != nil {
+		return held.Narrowed(d.Name, *d.Inside)
+	}
+	return held
+}
+
+// checkMaskable refuses a source whose database has a script that can't run there, or may hold the rows of one that has.
+func (p planner) checkMaskable(backup string, held state.BackupData) *cluster.Unmet {
+	for _, db := range held.Databases {
+		switch {
+		case p.hasScript(db.Name) && db.Kind != state.PostgreSQL:
+			return p.refuse(leaveOutApplication, "The script can't run in %s, because requeen can start only PostgreSQL "+
+				"for a script", db.Words())
+		case db.Kind == state.PostgreSQL && db.Role == database.Secondary:
+			return p.refuse("Leave it out: "+cmdline.Exclude("service."+db.Name, held.ID()),
+				"%s is a standby, in which no script can run, so it would keep the unmasked rows", db.Name)
+		}
+	}
+	isUnnamed := func(db state.Database) bool { return db.Name == "" }
+	if slices.ContainsFunc(held.PostgreSQLPrimaries(), isUnnamed) {
+		return p.refuse("Name another backup with -restore, or leave the files out: "+cmdline.Exclude(held.ID()),
+			"No server ran on the PostgreSQL files in %s when backup %s was made, so it is not known which script they need",
+			held.ID(), backup)
+	}
+	return nil
+}
+
+// checkScriptNames refuses a script whose database the backup does not have. Its rows may be there under another name.
+func (p planner) checkScriptNames(parts state.Parts) *cluster.Unmet {
+	var known []string
+	for _, held := range append(p.restoredSources(), p.backup(parts.Backup).Data...) {
+		for _, db := range held.Databases {
+			if db.Kind != state.PostgreSQL || db.Directory != "" {
+				known = lists.AppendIfAbsent(known, db.Name)
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.copyOf.SQL)) {
+		service := selection.FindObjectByPartName(parts.Held, "service."+name)
+		if isLeftOut := service != nil && !p.restores(*service); !isLeftOut && !slices.Contains(known, name) {
+			return p.refuse(words.DidYouMean(name, known, "Correct the name in sql, or name another backup with -restore."),
+				"Backup %s does not hold the files of a running database %s, so its script can't run", parts.Backup, name)
+		}
+	}
+	return nil
+}
+
+func (p planner) restoredSources() (list []state.BackupData) {
+	for _, s := range p.Plan.Steps {
+		if s.Kind == document.RestoreVolume {
+			list = append(list, p.sourceOf(s.DataRestore))
+		}
+	}
+	return list
+}
+
+// databasesWithoutScript returns the databases that the plan restores as they are.
+func (p planner) databasesWithoutScript() (names []string) {
+	for _, held := range p.restoredSources() {
+		for _, db := range held.Databases {
+			if !p.hasScript(db.Name) {
+				names = lists.AppendIfAbsent(names, db.Words())
+			}
+		}
+	}
+	return names
+}
