@@ -19,11 +19,11 @@ import (
 
 // hostLooks is what a drill must leave as it was: processes, units, mounts, files, networks, and what the
 // host's own engine has. It leaves out what a login brings: systemd unmounts /run/user/0 a moment after
-// requeen has ended.
+// requeen has ended. It also leaves out the history, which the backup of the host's data writes.
 const hostLooks = `pgrep -ax dockerd | grep -v "fd://"; pgrep -axP 1 dockerd; systemctl show -p InvocationID docker
 	systemctl list-units --all --no-legend --plain 'requeen-drill*'; ls -d /run/requeen-drill* 2>/dev/null
 	awk '$5 !~ "^/run/user/" { print "mount", $5 }' /proc/1/mountinfo | sort
-	ls /run | grep -v motd; ls /run/docker /run/containerd /var/lib/requeen /tmp /var/tmp 2>/dev/null
+	ls /run | grep -v motd; ls /run/docker /run/containerd /var/lib/requeen /tmp /var/tmp 2>/dev/null | grep -vx history
 	ip -br link | cut -d@ -f1 | sort; ip netns list; iptables-save | grep -v '^#' | sed 's/\[.*//' | sort
 	docker ps -a --no-trunc --format '{{with .Label "com.docker.swarm.task.id"}}task {{.}} {{end}}{{.ID}}' | sort; docker volume ls -q | sort; docker network ls -q | sort; docker images -q | sort`
 

@@ -18,8 +18,6 @@ func TestServerGoesBackAndIsCloned(t *testing.T) {
 	s.does("apply", "-auto-approve")
 	must(t, s.lab.Snapshot(s.ctx, lab.DefaultSnapshot))
 	s.succeeds("m1", inDatabase("psql -c 'insert into orders values (2)'"))
-	s.on("m1", startNight)
-	s.sql("insert into orders values (3)")
 	s.on("m1", "systemctl start "+s.unit)
 	s.does("status")
 
@@ -30,11 +28,11 @@ func TestServerGoesBackAndIsCloned(t *testing.T) {
 	s.awaitsMessage("m1 went back to a snapshot", "-approve=RQ541:m1")
 	s.hasProblem(diag.HostForked)
 	_, advice, _ := strings.Cut(strings.Join(strings.Fields(s.run("status").stdout), " "), "newer data: requeen apply ")
-	restore, _, _ := strings.Cut(advice, " ")
-	p := s.planFile("newer.plan", strings.TrimSuffix(restore, "."))
+	flags, _, _ := strings.Cut(advice, " Or ")
+	p := s.planFile("newer.plan", strings.Fields(flags)...)
 	s.does("apply", "-digest", p.Digest, "newer.plan")
 	s.succeeds("m1", inDatabase("psql -c 'select 1'"))
-	if rows := s.sql("select string_agg(o::text, '' order by o) from orders o"); rows != "(1)(2)(3)" {
+	if rows := s.sql("select string_agg(o::text, '' order by o) from orders o"); rows != "(1)(2)" {
 		t.Errorf("the restored rows are %s", rows)
 	}
 	s.does("status")

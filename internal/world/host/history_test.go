@@ -68,6 +68,18 @@ func TestDamagedHistoryBeginsANewLineage(t *testing.T) {
 	}
 }
 
+func TestFrozenHistoryIsContinued(t *testing.T) {
+	frozen, err := os.ReadFile("../../testing/formats/testdata/history/host")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, before := newScheduleHost(t), parseHistory(string(frozen))
+	f.writeHistory(string(frozen))
+	if h := f.recordRun("next"); h.Lineage != before.Lineage || !reflect.DeepEqual(h.Runs[:len(h.Runs)-1], before.Runs) {
+		t.Errorf("the history was %+v, and is %+v", before, h)
+	}
+}
+
 func TestScheduleOfAnotherMachineIsDamaged(t *testing.T) {
 	lines := []string{"schedule=prod:state", "schedule.machine=" + state.MachineMark("machine1"), "schedule.damage="}
 	for machine, isDamaged := range map[string]bool{"machine1": false, "machine2": true} {
