@@ -191,7 +191,7 @@ func (p *planner) recovering() []phase {
 	return []phase{
 		p.recovery.PlanRecovery,
 		p.recovery.StartWorkersAndAwaitServices,
-		p.recovery.ReportRecreatedSwarm,
+		p.reportRecreatedSwarm,
 		p.recovery.RejoinNodes,
 		p.restores.PlanRestOfInterruptedRestores,
 		p.restores.PlanEndOfInterruptedRecovery,

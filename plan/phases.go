@@ -53,6 +53,13 @@ func (p *planner) reportStateRecordProblem() {
 	}
 }
 
+// reportRecreatedSwarm leaves out a copy, whose swarm is always newer than the backup that it began with.
+func (p *planner) reportRecreatedSwarm() {
+	if !p.In.Config.IsCopy() {
+		p.recovery.ReportRecreatedSwarm()
+	}
+}
+
 func (p *planner) stopIfGoalsUnmet() { p.skipRemainingPhases = len(p.Plan.Unmet) > 0 }
 
 func (p *planner) findDueBackups() { p.backups.ComputeBackupNeeds(p.moves.SelectMoveToCopyAhead()) }

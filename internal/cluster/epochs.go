@@ -159,9 +159,9 @@ func (rec *Recoveries) wasSwarmCreatedAfter(backups []lineage.Candidate) bool {
 }
 
 // backupsOfLaterEpochs returns the backups whose epochs descend from that of the running swarm or have replaced it,
-// except those of trials.
+// except those of trials. A copy has none, because the epochs in its backups are those of its original.
 func (rec *Recoveries) backupsOfLaterEpochs() (list []lineage.Candidate) {
-	if rec.Observed.Swarm == nil {
+	if rec.Observed.Swarm == nil || rec.Declared.IsCopy() {
 		return nil
 	}
 	l, live := rec.lineageWithTrials(), rec.Observed.Swarm.Epoch

@@ -29,7 +29,7 @@ func (s *State) firstBackupTimeOfEpoch() (first time.Time) {
 		for i := range r.Backups {
 			b := &r.Backups[i]
 			isOfEpoch := b.SwarmID == s.Swarm.ID && b.Epoch == s.Swarm.Epoch
-			if !isOfEpoch || b.Kind != KindRegular {
+			if !isOfEpoch || b.Kind != KindRegular || r.IsReadOnly { // a copy's swarm has made none of its backups
 				continue
 			}
 			if first.IsZero() || b.TakenAt.Before(first) {

@@ -384,7 +384,7 @@ var codes = []Code{
 	{ManagerUnfenced, Destructive, "A manager may still be running",
 		"requeen can't reach the manager, so it can't stop it. If the manager is still running together with other " +
 			"old managers, they form a second swarm with the same ID. Changes made in that swarm are lost when it " +
-			"connects to the new one.",
+			"connects to the new one. For a trial beside a running swarm, make a copy with backup get -as instead.",
 		"Make sure that the manager is off and stays off, or bring it back. Then add it to recovery { assume_dead } " +
 			"or approve this code."},
 	{WritesMayBeLost, Destructive, "Confirmed changes may be lost",
@@ -1036,8 +1036,7 @@ var codes = []Code{
 			"requeen therefore did not create it.",
 		"If that manager is in the configuration, plan again, because the quorum may have returned with it. To move " +
 			"to other hosts, declare the old and the new nodes, with replaces, and use requeen apply -cut-over. For " +
-			"a trial recovery, block each new host from reaching the old manager (ip route add unreachable ADDRESS). " +
-			"Then run requeen apply again."},
+			"a trial, make a copy instead: requeen explain staging"},
 	{PlanExpired, Refusal, "The plan has expired",
 		"A plan that destroys something, or restores something that was deleted, is valid only for a short time, " +
 			"because the situation may have changed.",

@@ -148,7 +148,7 @@ func (o Catalog) find(ctx context.Context, id string, checks bool, queries []res
 		return nil, unlisted
 	case len(ids) == 0:
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup %q", id),
-			Detail: fmt.Sprintf("No backup of cluster %q in these repositories has this ID.", o.Config.Cluster.Name),
+			Detail: fmt.Sprintf("No backup of cluster %q in these repositories has this ID.", o.Config.HistoryName()),
 			Remedy: "to see all backups: requeen backup list"}
 	case len(ids) > 1:
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q matches %d backups", id, len(ids)), Remedy: "type more of the ID"}
@@ -202,7 +202,7 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 		}
 		return refuse("", `There is no backup "latest"`,
 			fmt.Sprintf("These repositories contain no backup of cluster %q that this command can use.",
-				o.Config.Cluster.Name), "to see all backups: requeen backup list")
+				o.Config.HistoryName()), "to see all backups: requeen backup list")
 	}
 	latest := c.Latest.Backup
 	if at := slices.IndexFunc(c.NewerSkipped, func(n lineage.Candidate) bool { return lineage.ReasonUnusableAsLatest(n.Backup, now) != "" }); at >= 0 {

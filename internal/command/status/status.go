@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/sensitive"
 	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/report/status"
@@ -42,6 +43,9 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 	}
 	if err := s.Open(); err != nil {
 		return err
+	}
+	if opts.ShowHostLossForecast && s.Config().IsCopy() {
+		return workspace.NotOnCopyError(s.Config(), "-if-lost")
 	}
 	if opts.ShowHostLossForecast {
 		return s.showLossPerHostFailure(ctx, opts.ListAllNodesAndSources)

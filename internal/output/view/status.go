@@ -19,7 +19,7 @@ func (s Screen) Status(r *status.Report, all bool) {
 	problems, notes := r.MergedFindings(all)
 	blocks := []layout.Block{statusVerdict(r, problems), statusApplicationTable(r, all)}
 	blocks = append(blocks, lists.Map(problems, statusProblem)...)
-	if r.Condition.Name != cluster.Healthy && r.Condition.Name != cluster.Degraded {
+	if r.Condition.Name != cluster.Healthy && r.Condition.Name != cluster.Degraded && r.CopyOf == "" {
 		blocks = append(blocks, sentence("To read how a recovery works: requeen explain recovery"))
 	}
 	blocks = append(blocks, layout.UntitledSection(lists.Map(notes, statusNote)...), statusNodeTable(r, all))
@@ -37,8 +37,12 @@ func statusVerdict(r *status.Report, problems []status.Finding) layout.Block {
 	} else if r.Verdict == status.Attention {
 		tone = layout.Danger
 	}
+	name := r.Cluster
+	if r.CopyOf != "" {
+		name += " (a copy of " + r.CopyOf + ")"
+	}
 	return layout.UntitledSection(
-		layout.Paragraph{Text: "Cluster " + r.Cluster + ": " + strings.ToLower(text[:1]) + text[1:], Tone: tone},
+		layout.Paragraph{Text: "Cluster " + name + ": " + strings.ToLower(text[:1]) + text[1:], Tone: tone},
 		sentence("The swarm is %s: %s.", r.Condition.Name, statusQuorum(r)))
 }
 

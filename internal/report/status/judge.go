@@ -23,6 +23,7 @@ import (
 // Judge makes the report. The error is plan's: a mistake of the program.
 func Judge(in Input) (*Report, error) {
 	planInput := plan.Input{Config: in.Config, State: in.State, Now: in.Now, ToolVersion: in.ToolVersion, Here: in.Here}
+	planInput.Create = in.isCopyWithoutSwarm()
 	p, err := advice.BuildPlanForUnmetGoals(planInput)
 	if err != nil {
 		return nil, err
@@ -49,9 +50,13 @@ func Judge(in Input) (*Report, error) {
 	j.r.AutolockUnknown = !j.r.Autolock && in.State.Swarm == nil &&
 		!slices.ContainsFunc(j.r.Nodes, func(n Node) bool { return n.Role == schema.RoleManager && n.Looked })
 	j.repositories()
-	j.backups()
-	j.checkProtection()
-	j.checkApplicationData()
+	if in.Config.IsCopy() {
+		j.checkCopy()
+	} else {
+		j.backups()
+		j.checkProtection()
+		j.checkApplicationData()
+	}
 	j.checkServiceHealth()
 	j.checkUnconstrainedServices()
 	j.noteOldDataCopies()
@@ -60,8 +65,10 @@ func Judge(in Input) (*Report, error) {
 	}
 	j.schedules()
 	j.checkReplicationSlots()
-	j.keys()
-	j.checkIdentityMatchesRecipients()
+	if !in.Config.IsCopy() {
+		j.keys()
+		j.checkIdentityMatchesRecipients()
+	}
 	j.goals()
 	j.restores()
 	j.runs()
@@ -111,6 +118,9 @@ func (f Finding) saysTheSame(o Finding) bool {
 
 // swarm judges the cluster as a whole.
 func (j *judge) swarm() {
+	if j.in.isCopyWithoutSwarm() { // see checkCopy
+		return
+	}
 	c, q := j.r.Condition, j.r.Quorum
 	switch c.Name {
 	case cluster.Healthy:
@@ -126,7 +136,7 @@ func (j *judge) swarm() {
 	switch {
 	case q.Managers > 0 && q.Managers%2 == 0:
 		j.find(Note, "", "", fmt.Sprintf("The swarm has %d managers. An even number tolerates no more failures than one manager fewer.", q.Managers), "Add or remove one manager.")
-	case q.Managers == 1:
+	case q.Managers == 1 && !j.in.Config.IsCopy():
 		j.find(Note, diag.SingleManager, "", "The swarm has only one manager. If that host dies, only the backups are left.", "Run three managers, each in its own zone.")
 	}
 	s := j.in.State.Swarm

@@ -75,6 +75,7 @@ const FormatVersion = 1
 type Report struct {
 	FormatVersion int               `json:"format_version"`
 	Cluster       string            `json:"cluster"`
+	CopyOf        string            `json:"copy_of,omitempty"` // the name of the original, if the cluster is a copy
 	SwarmID       string            `json:"swarm_id,omitempty"`
 	Epoch         string            `json:"epoch,omitempty"`
 	ObservedAt    time.Time         `json:"observed_at"`

@@ -88,7 +88,7 @@ func DeletionSafetyLine(repository string, s state.Safety, proviso string) strin
 // may have other rights.
 func (j *judge) weakestDeletionSafety(name string) (worst *state.Safety) {
 	declared := j.in.Config.Repository(name)
-	if declared == nil {
+	if declared == nil || declared.IsReadOnly {
 		return nil
 	}
 	for _, b := range j.in.Config.Backups {

@@ -228,7 +228,7 @@ const addConstraintToStackFileMessage = "If a stack deploys it, add the constrai
 // different machine. The hazard names the newest such backup.
 func (p *Planner) warnOfCopyFromOtherMachine(from *lineage.Candidate, held state.BackupData) {
 	id, swarm := held.ID(), p.Cluster.Observed.Swarm
-	mayBeOfTrial := swarm != nil && from.Backup.Epoch != swarm.Epoch
+	mayBeOfTrial := swarm != nil && from.Backup.Epoch != swarm.Epoch && !p.In.Config.IsCopy()
 	other := p.finder.NewestUsable(func(b *state.Backup) bool {
 		isBeforeRecovery := !mayBeOfTrial && b.Epoch != from.Backup.Epoch && b.TakenAt.Before(from.Backup.TakenAt)
 		wasRecovered := isBeforeRecovery && !held.IsSuspect() // A volume that the recovery left out has shrunk.
@@ -253,10 +253,14 @@ func (p *Planner) warnOfCopyFromOtherMachine(from *lineage.Candidate, held state
 	default:
 		there = "another machine of that name"
 	}
+	instead := cmdline.PlanRestore(other.Backup.ID, id)
+	if p.In.Config.IsCopy() { // It restores only whole applications.
+		instead = cmdline.PlanRestore(other.Backup.ID)
+	}
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ReadElsewhere,
 		Text: fmt.Sprintf("Backup %s has %s as it was on %s. Backup %s (%s old) has it as it was on %s.",
 			from.Backup.ID, id, here, other.Backup.ID, words.Span(p.In.Now.Sub(other.Backup.TakenAt)), there),
-		Remedy: "To restore that one instead: " + p.Offer(cmdline.PlanRestore(other.Backup.ID, id))})
+		Remedy: "To restore that one instead: " + p.Offer(instead)})
 }
 
 // descendsViaRestore reports whether the host in the backup earlier is lost, and held is a good copy that was read after
