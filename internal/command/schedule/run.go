@@ -122,8 +122,10 @@ func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress
 	if len(opts.Only) > 0 { // it is not the block's run, of which messages, heartbeats and metrics report
 		return progress, err
 	}
-	run := endedRun(began, s.Now(), err == nil)
-	if err == nil {
+	// A fork has an alarm of its own, which ends with the restore. A failed run would be reported until the next one.
+	failure, _ := errors.AsType[diag.Diagnostic](err)
+	run := endedRun(began, s.Now(), err == nil || failure.Code == diag.HostForked)
+	if run.OK {
 		run.BackupID, run.BackupAt = s.backupOfRun(opts.Name, made.Made)
 	}
 	err = errors.Join(err, opts.record(run))
