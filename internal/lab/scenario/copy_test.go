@@ -38,17 +38,13 @@ type stagedShop struct {
 }
 
 // TestCopy makes and refreshes a masked copy of one application, while the original is written to. The original's
-// repository stays as it is, and recovers the original afterwards.
+// repository stays as it is, and recovers the original afterwards. make torture adds a failed script and a killed run.
 func TestCopy(t *testing.T) {
 	s := newStagedShop(t)
 	stored := s.repositoryDigests()
-	s.writesScript("update no_such_table set customer = '';")
-	s.prints(s.refuses([]string{diag.ScriptFailed, "no_such_table"}, onCopy("apply", "-auto-approve")...), "a new swarm")
-	s.holdsNothingOfOriginal()
-	if services := s.on(s.host, "docker service ls -q"); services != "" {
-		t.Fatalf("services were created after the script had failed: %s", services)
+	if torture() {
+		s.failedScriptStartsNothing()
 	}
-
 	s.writesScript(maskScript)
 	s.prints(s.does(onCopy("apply", "-auto-approve", "-approve="+diag.DataReplaced)...), diag.CopyReachesOut, "Replaced: shop_password")
 	first := s.answersMasked()
@@ -60,13 +56,25 @@ func TestCopy(t *testing.T) {
 	stored, backedUp := s.repositoryDigests(), s.rowsOn(s.worker, "true")
 	s.does(onCopy("plan", "-detailed-exitcode")...)
 	refresh := onCopy("apply", "-auto-approve", "-approve="+diag.DataReplaced, "-restore=latest")
-	s.killedDuringScript(refresh...)
+	if torture() {
+		s.killedDuringScript(refresh...)
+	}
 	s.does(refresh...)
 	if refreshed := s.answersMasked(); refreshed <= first {
 		t.Errorf("the copy had %d rows, and has %d after its refresh", first, refreshed)
 	}
 	s.expectRepository(stored)
 	s.originalRecovers(backedUp)
+}
+
+func (s *stagedShop) failedScriptStartsNothing() {
+	s.t.Helper()
+	s.writesScript("update no_such_table set customer = '';")
+	s.prints(s.refuses([]string{diag.ScriptFailed, "no_such_table"}, onCopy("apply", "-auto-approve")...), diag.CopyFollows)
+	s.holdsNothingOfOriginal()
+	if services := s.on(s.host, "docker service ls -q"); services != "" {
+		s.t.Fatalf("services were created after the script had failed: %s", services)
+	}
 }
 
 func onCopy(args ...string) []string { return append([]string{"-chdir=staging"}, args...) }
@@ -142,10 +150,11 @@ func (s *stagedShop) answersMasked() int {
 	return rows
 }
 
-// holdsNothingOfOriginal searches the copy's files for unmasked rows, and for the other applications.
+// holdsNothingOfOriginal searches the copy's files for unmasked rows, and for the other applications. It skips
+// requeen's own program, which includes the lab's pages.
 func (s *stagedShop) holdsNothingOfOriginal() {
 	s.t.Helper()
-	search := fmt.Sprintf("grep -rlsF -e %q -e %q /var/lib/docker/volumes /var/lib/requeen /srv; "+
+	search := fmt.Sprintf("grep -rlsF -e %q -e %q --exclude='helper-*' /var/lib/docker/volumes /var/lib/requeen /srv; "+
 		"{ docker service ls; docker volume ls; docker ps -a; } | grep -E 'blog|notes'; true",
 		realCustomer, strings.TrimSpace(lab.BlogPage))
 	if found := s.on(s.host, search); found != "" {
