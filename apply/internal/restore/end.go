@@ -63,7 +63,11 @@ func (r *Runner) RestartUnchangedApplications(
 				"requeen plan shows the options.")
 			continue
 		} else if r.IsHalfRolledBack() {
-			texts = append(texts, "The rollback is not finished, so these stay stopped: "+who+".")
+			if who != "" { // The services of a new copy do not exist yet.
+				texts = append(texts, "The rollback is not finished, so these stay stopped: "+who+".")
+			} else {
+				texts = append(texts, "The restore is not finished.")
+			}
 			remedy = continueRemedy
 			continue
 		} else if owed := r.owedContainers(steps); len(owed) > 0 && who == "" {
