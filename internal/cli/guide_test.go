@@ -82,6 +82,7 @@ first
 .BR requeen\-one\-file (1),
 .BR requeen\-maintenance (1),
 .BR requeen\-move (1),
+.BR requeen\-staging (1),
 .BR requeen\-import (1),
 .BR requeen\-restore\-by\-hand (1),
 .BR requeen\-protect\-bucket (1),

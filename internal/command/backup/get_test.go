@@ -78,7 +78,7 @@ func TestGetEndsWithTheCommandForThePast(t *testing.T) {
 		s, out := New(workspacetest.New(t, io.Discard, io.Discard)), &strings.Builder{}
 		s.Out, s.Err, s.ArgsForAsOfSuggestion = out, io.Discard, withOtherOut(strings.Fields("backup get -cluster prod "+typed), "prod/")
 		s.SuggestAsOfForLostBackups("far", "2026-03-10T03:00:41Z")
-		s.showNextAfterGet(GetOptions{Out: "prod/"}, nil)
+		s.showNextAfterGet(GetOptions{Out: "prod/"}, nil, "latest")
 		if !strings.HasSuffix(out.String(), "\nNext: requeen backup get -cluster prod "+want+" -as-of=2026-03-10T03:00:41Z\n") {
 			t.Error(out)
 		}
