@@ -82,7 +82,7 @@ func (r *runner) undoCommand() *cmdline.Restore {
 		return nil
 	}
 	if b.IsUndoOfSwarm() {
-		return new(cmdline.ApplyRestore(b.ID))
+		return new(undoOfSwarm(b))
 	}
 	if files := lists.Find(r.Plan.Steps, document.Step.RestoresNamedFiles); files.ID != 0 {
 		if r.HasOnlyAddedFiles {
@@ -108,6 +108,17 @@ func (r *runner) undoCommand() *cmdline.Restore {
 		return nil
 	}
 	return &command
+}
+
+// undoOfSwarm returns the restore of the swarm and the data in b. It names its parts only if a service ran outside its data
+// home, since no restore takes that copy by default.
+func undoOfSwarm(b *state.Backup) cmdline.Restore {
+	if !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.IsLeftBehind }) {
+		return cmdline.ApplyRestore(b.ID)
+	}
+	held := lists.Filter(b.Data, func(d state.BackupData) bool { return !d.Missing })
+	parts := append([]string{state.SwarmPart}, lists.Map(held, state.BackupData.ID)...)
+	return selectCopiesInUse(cmdline.ApplyRestore(b.ID, parts...), b)
 }
 
 // selectCopiesInUse changes a restore from b so that a service which ran outside its data home gets the copy that it used.

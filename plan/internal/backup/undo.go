@@ -170,7 +170,8 @@ func holdsDestination(b *state.Backup, d data.RestoredSource) bool {
 // run since.
 func (p *Planner) undoOfInterruptedRestore(r data.Restore) (stored *state.Backup, hasReplaced bool) {
 	for _, pending := range cluster.PendingRestores(p.Cluster.Observed) {
-		isTakenOver := pending.ID == r.ID || slices.Contains(r.SupersededRestoreIDs, pending.ID)
+		isOfReplacedSwarm := r.Purpose == data.PurposeSwarmUndo && pending.ID == p.Cluster.Observed.Swarm.Epoch
+		isTakenOver := pending.ID == r.ID || slices.Contains(r.SupersededRestoreIDs, pending.ID) || isOfReplacedSwarm
 		if !isTakenOver || len(pending.Again) > 0 {
 			continue
 		}
