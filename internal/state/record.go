@@ -45,6 +45,8 @@ type Applied struct {
 	IsFinished bool `json:"is_finished,omitempty"`
 	// DroppedSteps are the IDs of the last saved plan's steps that were no longer needed when it started.
 	DroppedSteps []int `json:"dropped_steps,omitempty"`
+	// CopiedWith identifies the scripts and replacements with which a copy has restored each application, by its name.
+	CopiedWith map[string]string `json:"copied_with,omitempty"`
 }
 
 // IsUnusable reports whether the record is unreadable or from a newer release. Overwriting such a record needs an

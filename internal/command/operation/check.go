@@ -119,7 +119,7 @@ func isSecondPlanOfCopy(h document.Hazard) bool { return h.Code == diag.CopyFoll
 func tasksLeftToNextApply(p *document.Plan) (tasks []document.Hazard) {
 	if second := lists.Filter(p.Hazards, isSecondPlanOfCopy); len(second) > 0 {
 		second[0].Remedy = "To continue"
-		return append(tasks, second[0].AsTask(document.TaskRequired, "requeen apply"))
+		return append(tasks, second[0].AsTask(document.TaskMissing, "requeen apply"))
 	}
 	for _, u := range lists.Filter(p.Unmet, func(u cluster.Unmet) bool { return u.IsFollowUp }) {
 		task := document.Hazard{Code: u.Code, Node: u.Node, Text: describeGoalLeftToNextApply(u), Remedy: "To continue"}

@@ -247,3 +247,36 @@ func TestACopyIgnoresWhatHappensToItsOriginal(t *testing.T) {
 		}
 	})
 }
+
+func TestThePlanFileOfAnEmptyCopyDoesNotSucceed(t *testing.T) {
+	withCopy(t, "configure init", func(c stagingCopy) {
+		c.onCopy(0, "plan", "-out", "first.plan")
+		c.hasText(c.onCopy(1, "apply", "first.plan"), "A second plan restores", "requeen -chdir=staging apply")
+		c.onCopy(0, "plan", "-out", "second.plan")
+		c.onCopy(0, "apply", "second.plan")
+		c.isQuiet()
+	})
+}
+
+func TestACopyKnowsItsSettingsAfterADeployment(t *testing.T) {
+	withCopy(t, "configure init", func(c stagingCopy) {
+		const file = "staging/staging.rq.hcl"
+		written, err := os.ReadFile(file)
+		must(c.t, err)
+		setsMode := func(mode string) {
+			block := fmt.Sprintf("copy_of {\nenvironment = { shop = { MODE = %q } }", mode)
+			must(c.t, os.WriteFile(file, []byte(strings.Replace(string(written), "copy_of {", block, 1)), 0o600))
+		}
+		setsMode("staging")
+		c.onCopy(0, "apply", "-auto-approve")
+		must(c.t, c.Docker(copyHost, "service", "update", "--label-rm", "io.requeen.copied_with", "shop"))
+		c.Settle()
+		c.isQuiet()
+
+		setsMode("test")
+		c.hasText(c.onCopy(2, "status"), "differs from its copy_of block")
+		c.onCopy(0, "apply", "-auto-approve", "-approve="+diag.DataReplaced+",RQ138")
+		c.onCopy(0, "host", "cleanup", "-auto-approve", "-without-copy")
+		c.isQuiet()
+	})
+}

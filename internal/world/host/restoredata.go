@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
@@ -163,8 +164,8 @@ func (h *Host) RestoreData(ctx context.Context, r DataRestore, open func(context
 		err = h.prepareStagedData(ctx, r, attempt)
 		isUseless = err != nil
 	}
-	if isUseless && ctx.Err() == nil { // else the next attempt removes what there is
-		_, _, _ = h.dataCommand(ctx, r, nil, "drop", attempt)
+	if isUseless {
+		h.dropStagedData(ctx, r, attempt)
 	}
 	switch {
 	case err != nil:
@@ -175,6 +176,21 @@ func (h *Host) RestoreData(ctx context.Context, r DataRestore, open func(context
 	}
 	said, asides, err = h.finishData(ctx, r, attempt, fill)
 	return DataRestored{Kept: said == "kept", Asides: asides}, err
+}
+
+// dropStagedData removes what an attempt has unpacked. An interrupted run leaves that to the next attempt, unless the
+// data were still to be prepared: they may hold rows that a script was to mask.
+func (h *Host) dropStagedData(ctx context.Context, r DataRestore, attempt string) {
+	const timeoutAfterInterrupt = 30 * time.Second
+	if ctx.Err() != nil {
+		if r.Prepare == nil {
+			return
+		}
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), timeoutAfterInterrupt)
+		defer cancel()
+	}
+	_, _, _ = h.dataCommand(ctx, r, nil, "drop", attempt)
 }
 
 func newAttempt() string {

@@ -5,6 +5,7 @@ package host
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -87,4 +88,24 @@ func TestRestoreDataKeepsWhatCame(t *testing.T) {
 			t.Errorf("left: %q", left)
 		}
 	}
+}
+
+func TestDataAreDroppedIfTheirPreparationIsInterrupted(t *testing.T) {
+	d := newDataHost(t)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var staged string
+	d.r.Prepare = func(ctx context.Context, data StagedData) error {
+		staged = data.Path
+		interrupt()
+		return ctx.Err()
+	}
+	open := func(context.Context) (io.ReadCloser, error) { return io.NopCloser(d.whole()), nil }
+	if _, err := d.host.RestoreData(ctx, d.r, open); !errors.Is(err, context.Canceled) {
+		t.Fatalf("the restore has ended with %v", err)
+	}
+	if _, err := os.Stat(staged); staged == "" || !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("%q is left: %v", staged, err)
+	}
+	d.holds("old")
 }

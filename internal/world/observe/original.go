@@ -45,14 +45,20 @@ func evidenceOfOriginal(h *state.Host, address string, backups []state.Backup) s
 		}
 	}
 	// A host that has lost its swarm state may still have its volumes. The address alone proves nothing, because
-	// another network may use the same ones.
+	// another network may use the same ones. Nor does the machine ID, which hosts from one image may share.
 	newest := slices.IndexFunc(backups, func(b state.Backup) bool { return len(b.Nodes) > 0 })
 	if len(swarms) > 0 || newest < 0 || h.Hostname == "" {
 		return ""
 	}
-	for _, n := range backups[newest].Nodes {
-		if n.Address == address && n.Hostname == h.Hostname {
-			return fmt.Sprintf("The host has the address and the hostname of node %q in backup %s.", n.Name, backups[newest].ID)
+	b, machine := &backups[newest], state.MachineMark(h.MachineID)
+	wasReadHere := func(d state.BackupData) bool { return machine != "" && d.Machine == machine }
+	for _, n := range b.Nodes {
+		switch {
+		case n.Hostname != h.Hostname:
+		case n.Address == address:
+			return fmt.Sprintf("The host has the address and the hostname of node %q in backup %s.", n.Name, b.ID)
+		case slices.ContainsFunc(b.Data, wasReadHere):
+			return fmt.Sprintf("The host has the machine ID and the hostname of node %q in backup %s.", n.Name, b.ID)
 		}
 	}
 	return ""

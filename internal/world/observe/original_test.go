@@ -38,3 +38,18 @@ func TestACopyRefusesAHostOfItsOriginal(t *testing.T) {
 		}
 	}
 }
+
+func TestACopyRecognizesAHostOfItsOriginalAtAnotherAddress(t *testing.T) {
+	backups := []state.Backup{{ID: "newest", SwarmID: "prod",
+		Nodes: []state.BackupNode{{Name: "m1", Address: "10.0.0.11", Hostname: "one"}},
+		Data:  []state.BackupData{{Node: "m1", Machine: state.MachineMark("original")}, {Node: "m1"}}}}
+	for _, c := range []struct {
+		hostname, machineID string
+		isRefused           bool
+	}{{"one", "original", true}, {"staging", "original", false}, {"one", "new", false}, {"one", "", false}} {
+		evidence := evidenceOfOriginal(&state.Host{Hostname: c.hostname, MachineID: c.machineID}, "192.0.2.1", backups)
+		if (evidence != "") != c.isRefused {
+			t.Errorf("%+v: %q", c, evidence)
+		}
+	}
+}

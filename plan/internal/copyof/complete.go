@@ -41,7 +41,8 @@ func Complete(d *draft.Draft) *cluster.Unmet {
 		return u
 	}
 	parts := lists.Find(p.Cluster.Observed.Parts, func(o state.Parts) bool { return o.Backup == p.Plan.Rollback.Backup })
-	if u := cmp.Or(p.checkScriptNames(parts), p.checkReplacements(parts)); u != nil {
+	if u := cmp.Or(p.checkSourcesAreOwn(parts), p.checkMountsAreLocal(parts), p.checkScriptNames(parts),
+		p.checkNoScriptIsSkipped(parts), p.checkReplacements(parts)); u != nil {
 		return u
 	}
 	p.warnOfWhatIsReceived(parts)
@@ -56,21 +57,6 @@ func Summary(cfg *schema.Config, r *document.Rollback) string {
 
 func (p planner) refuse(remedy, format string, args ...any) *cluster.Unmet {
 	return refusal(p.In.Config, remedy, format, args...)
-}
-
-// checkPlacesAreLocal refuses to restore onto a network share, which may hold the original's live data.
-func (p planner) checkPlacesAreLocal() *cluster.Unmet {
-	for _, s := range p.Plan.Steps {
-		if s.Kind != document.RestoreVolume {
-			continue
-		}
-		d, storage := s.DataRestore, p.Cluster.Membership.Node(s.Node).Host.Storage
-		if server := state.ObservedShareServer(storage, d.Path); server != "" {
-			return p.refuse("Unmount the share on "+s.Node+", and plan again.",
-				"%s on %s lies on the share %s, which %s may use too", d.Path, s.Node, server, p.copyOf.Cluster)
-		}
-	}
-	return nil
 }
 
 // checkReplacements refuses a replacement that would have no effect, since the original's value would stay in use.

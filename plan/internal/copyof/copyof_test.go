@@ -85,6 +85,24 @@ func TestRefresh(t *testing.T) {
 		"a stopped server": {refuses: true, says: "not known which script", edit: func(in *plan.Input) {
 			filesOfShop(in).Databases, filesOfShop(in).Instances = nil, []state.Instance{{Kind: state.PostgreSQL, Directory: "."}}
 		}},
+		"a volume of two applications": {refuses: true, says: "Add blog to applications", edit: func(in *plan.Input) {
+			filesOfShop(in).OtherApplications = []string{"blog"}
+		}},
+		"a volume of two selected applications": {scripts: "shop_web", edit: func(in *plan.Input) {
+			filesOfShop(in).OtherApplications, settings(in).Applications = []string{"blog"}, []string{"blog", "shop"}
+		}},
+		"unmasked files are excluded": {refuses: true, says: "script of shop_web would not run", edit: func(in *plan.Input) {
+			in.Exclude = []string{"volume.shop_files"}
+		}},
+		"masked files are excluded": {edit: func(in *plan.Input) {
+			in.Exclude = []string{"volume.shop_files"}
+			in.State.Swarm.Record.Applied.CopiedWith = map[string]string{"shop": settings(in).Digest()}
+		}},
+		"a bind mount on a share": {refuses: true, says: "/mnt/exports on w1 lies on the share", edit: func(in *plan.Input) {
+			in.State.Parts[0].Held[1].Binds = []state.DataMount{{Type: state.MountBind, Source: "/mnt/exports"}}
+			in.State.Host("w1").Storage.Paths = []state.LocalPath{
+				{Path: "/mnt/exports", Kind: state.PathDirectory, Server: "nfs files:/exports /"}}
+		}},
 		"a volume alone": {refuses: true, says: "whole applications", edit: func(in *plan.Input) {
 			in.Only = []string{"volume.shop_files"}
 		}},
@@ -132,6 +150,18 @@ func TestResolve(t *testing.T) {
 	shop := func(label string) state.Application {
 		return state.Application{Name: "shop_web", Stack: "shop", CopiedWith: label}
 	}
+	recorded := func(digest string, st *state.State) *state.State {
+		st.Swarm.Record.Applied.CopiedWith = map[string]string{"shop": digest}
+		return st
+	}
+	composed := func() *state.State {
+		st := running()
+		st.Hosts = []state.Host{{Storage: &state.Storage{Containers: []state.LocalContainer{{Name: "shop_web"}}}}}
+		st.Repositories = []state.Repository{{Backups: []state.Backup{
+			{Containers: []state.BackupContainer{{Name: "shop_web", Application: "shop"}}}}}}
+		return st
+	}
+	const former = "000000-000000"
 	current := copyOfShop().Digest()
 	restoresShop := plan.CopyRequest{Restore: "latest", Only: []string{"application.shop"}}
 	stopped := &state.State{Hosts: []state.Host{{Looked: state.Present, SwarmDir: state.SwarmDir{Presence: state.Present}}}}
@@ -146,8 +176,14 @@ func TestResolve(t *testing.T) {
 		"an empty swarm":         {observed: running(), asked: plan.CopyRequest{Create: true}, want: restoresShop},
 		"another service":        {observed: running(state.Application{Name: "mailpit"}), want: restoresShop},
 		"a finished copy":        {observed: running(shop(current))},
-		"a later deployment":     {observed: running(shop(""))},
-		"another script":         {observed: running(shop("000000-000000")), want: restoresShop},
+		"a later deployment":     {observed: recorded(current, running(shop("")))},
+		"deployed, other script": {observed: recorded(former, running(shop(""))), want: restoresShop},
+		"deployed, no record":    {observed: running(shop("")), want: restoresShop},
+		"a record that lags":     {observed: recorded(former, running(shop(current)))},
+		"containers":             {observed: recorded(current, composed())},
+		"containers, new script": {observed: recorded(former, composed()), want: restoresShop},
+		"containers, no record":  {observed: composed(), want: restoresShop},
+		"another script":         {observed: running(shop(former)), want: restoresShop},
 		"a refresh":              {observed: running(shop(current)), asked: plan.CopyRequest{Restore: "latest"}, want: restoresShop},
 		"all, finished":          {observed: running(shop(current)), copiesAll: true},
 		"all, empty": {observed: running(), copiesAll: true,

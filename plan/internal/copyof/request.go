@@ -41,7 +41,7 @@ func Resolve(cfg *schema.Config, st *state.State, r Request) Request {
 		return Request{Restore: r.Restore, Only: selectors(copyOf.Applications)}
 	case st.Swarm == nil:
 		return r
-	case isEmpty(st) || len(outdatedServices(copyOf, st.Swarm)) > 0:
+	case isEmpty(st) || len(outdatedApplications(copyOf, st)) > 0:
 		return Request{Restore: cmdline.Latest, Only: selectors(copyOf.Applications)}
 	}
 	live := liveApplications(st)
@@ -92,12 +92,33 @@ func liveApplications(st *state.State) []string {
 		lists.Map(copiedContainers(st), func(c state.BackupContainer) string { return c.Application })...)
 }
 
-// outdatedServices returns the selected services that were restored with other scripts or replacements. A service that
-// somebody has deployed since has no label, and is left alone.
-func outdatedServices(copyOf *schema.CopyOf, swarm *state.Swarm) (names []string) {
-	for _, a := range swarm.Applications {
-		if a.CopiedWith != "" && isSelected(copyOf, applicationOf(a)) && copyOf.DiffersFrom(a.CopiedWith) {
-			names = append(names, a.Name)
+// outdatedApplications returns the selected applications that were restored with other scripts or replacements. The
+// labels of their services tell that, or else the state record, which also survives a deployment. Where neither does,
+// an application is outdated if the block has a script or a variable for it.
+func outdatedApplications(copyOf *schema.CopyOf, st *state.State) (names []string) {
+	digests := map[string][]string{}
+	for _, a := range st.Swarm.Applications {
+		if a.CopiedWith != "" {
+			digests[applicationOf(a)] = append(digests[applicationOf(a)], a.CopiedWith)
+		}
+	}
+	for name, digest := range st.Swarm.Record.Applied.CopiedWith {
+		if digests[name] == nil {
+			digests[name] = []string{digest}
+		}
+	}
+	check := func(name string, isChangedByBlock bool) {
+		isUnknown := digests[name] == nil && isChangedByBlock
+		if isSelected(copyOf, name) && (isUnknown || slices.ContainsFunc(digests[name], copyOf.DiffersFrom)) {
+			names = lists.AppendIfAbsent(names, name)
+		}
+	}
+	for _, a := range st.Swarm.Applications {
+		check(applicationOf(a), copyOf.SQL[a.Name] != "" || len(copyOf.Environment[a.Name]) > 0)
+	}
+	for _, c := range copiedContainers(st) {
+		if copyOf.SQL[c.Name] != "" { // Nothing else in the block applies to a container.
+			check(c.Application, true)
 		}
 	}
 	return names

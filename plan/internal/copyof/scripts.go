@@ -99,6 +99,42 @@ func (p planner) checkScriptNames(parts state.Parts) *cluster.Unmet {
 	return nil
 }
 
+// checkNoScriptIsSkipped refuses to exclude the files of a database that has a script. Its application would count as
+// masked afterwards, although the files that are on the host may not be.
+func (p planner) checkNoScriptIsSkipped(parts state.Parts) *cluster.Unmet {
+	for _, held := range p.backup(parts.Backup).Data {
+		for _, db := range held.PostgreSQLPrimaries() {
+			runsScript := func(s document.Step) bool {
+				return s.DataRestore != nil && slices.Contains(s.DataRestore.Scripts, db.Name)
+			}
+			isSkipped := state.AnyPatternMatchesID(p.In.Exclude, held.ID()) ||
+				len(p.In.Exclude) > 0 && !slices.ContainsFunc(p.Plan.Steps, runsScript)
+			if p.hasScript(db.Name) && isSkipped && p.mayStayUnmasked(parts, db.Name) {
+				return p.refuse("Repeat the command without the -exclude for those files.",
+					"The script of %s would not run, because its files in %s are excluded", db.Name, held.ID())
+			}
+		}
+	}
+	return nil
+}
+
+// mayStayUnmasked reports whether a database server belongs to a restored application, exists after the plan, and is
+// not known to be masked with the current script.
+func (p planner) mayStayUnmasked(parts state.Parts, server string) bool {
+	observed := p.Cluster.Observed
+	isServer := func(c state.BackupContainer) bool { return c.Name == server }
+	container := lists.Find(p.backup(parts.Backup).Containers, isServer)
+	application, isRestored := container.Application, p.restoresContainer(container)
+	if service := selection.FindObjectByPartName(parts.Held, "service."+server); service != nil {
+		application, isRestored = selection.ApplicationNameOf(*service), p.restores(*service)
+	}
+	if observed.Swarm.Application(server) == nil && !slices.ContainsFunc(copiedContainers(observed), isServer) {
+		return isRestored
+	}
+	return slices.Contains(p.Plan.Rollback.Applications, application) &&
+		slices.Contains(outdatedApplications(p.copyOf, observed), application)
+}
+
 func (p planner) restoredSources() (list []state.BackupData) {
 	for _, s := range p.Plan.Steps {
 		if s.Kind == document.RestoreVolume {

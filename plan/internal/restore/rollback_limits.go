@@ -27,8 +27,12 @@ func (b *rollback) refuseChangesToSharedParts(r data.Restore) {
 	refuse := func(id string, users []string) {
 		others := lists.SortedUnique(slices.DeleteFunc(users, b.FlagsSelectApplication))
 		if len(others) > 0 && !state.AnyPatternMatchesID(b.unexpandedOnlySelectors, id) {
+			forAll := "add " + cmdline.Only(id)
+			if b.In.Config.IsCopy() { // It restores only whole applications.
+				forAll = "select them in the copy_of block, and run: " + cmdline.ApplyRestore(cmdline.Latest).String()
+			}
 			b.refuseRollback(diag.SharedPart, fmt.Sprintf("To leave it as it is, add %s. "+
-				"To roll it back for all applications that use it, add %s", cmdline.Exclude(id), cmdline.Only(id)),
+				"To roll it back for all applications that use it, %s", cmdline.Exclude(id), forAll),
 				"%s also %s %s, and would be changed by the rollback", words.Some(others),
 				words.Plural(len(others), "uses", "use"), id)
 		}

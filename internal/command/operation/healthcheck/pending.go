@@ -116,6 +116,7 @@ func (k *check) recordHomesAndPendingChecks(ctx context.Context, j judgement) er
 		if k.options.UpdateLastApplyEntry != nil {
 			k.options.UpdateLastApplyEntry(&record.Applied)
 		}
+		recording.RecordLabelsOfCopy(&record.Applied, j.observed)
 	})
 	// A schedule may have no access to the repositories of other blocks. Its own backup confirms the homes for its next run.
 	if err != nil || k.options.IsBackupRun {

@@ -49,7 +49,11 @@ func (r Recorder) MarkApplyBegunOrFinished(applied *state.Applied, p *document.P
 	case applied.ConfigSHA256 == "" && len(review.EffectsOf(p).Changes) == 0: // it was in force before it was first recorded
 		applied.ConfigSHA256 = p.ConfigSHA256
 	default:
-		*applied = state.Applied{ConfigSHA256: p.ConfigSHA256, Generation: applied.Generation + 1, At: r.Workspace.Now().UTC()}
+		*applied = state.Applied{ConfigSHA256: p.ConfigSHA256, Generation: applied.Generation + 1, At: r.Workspace.Now().UTC(),
+			CopiedWith: applied.CopiedWith}
+	}
+	if copyOf := r.Workspace.Config().Cluster.CopyOf; copyOf != nil && p.Rollback != nil {
+		recordCopiedApplications(applied, p.Rollback.Applications, copyOf.Digest(), isFinished)
 	}
 	digest := r.Approvals.PlanFileDigest
 	if digest == "" || review.HasOnlyScheduledBackupSteps(p) {
