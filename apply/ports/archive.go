@@ -91,6 +91,8 @@ type StoreRequest struct {
 	Drill string
 	// DrillCommands judge its data there.
 	DrillCommands []DrillCommand
+	// NoteUnrecorded is called for each host that does not take the record of the backup. It may be nil.
+	NoteUnrecorded func(problem error) `json:"-"`
 }
 
 // TakenAt is the moment of which the copy is, by the operator's clock. A manager that runs may lack what

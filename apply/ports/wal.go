@@ -42,6 +42,8 @@ type StoredWAL struct {
 	HasFoundDamage bool
 	// Uncopied has the errors of the repositories that lack the WAL, which another one has.
 	Uncopied error
+	// Unrecorded is why the host has not taken the record of the run.
+	Unrecorded error
 }
 
 // PrunedWAL is the result of WALKeeper.PruneWAL.

@@ -35,7 +35,10 @@ func (c *Cluster) Forks(now time.Time) (forks []HostFork) {
 		if fork == nil {
 			continue
 		}
-		at := slices.IndexFunc(forks, func(f HostFork) bool { return f.Node == s.Node && f.Backup == fork.Backup })
+		fork = cmp.Or(c.newerForkOfFiles(s, fork, now), fork)
+		at := slices.IndexFunc(forks, func(f HostFork) bool {
+			return f.Node == s.Node && f.Backup == fork.Backup && f.IsByTwin == fork.IsByTwin
+		})
 		if at < 0 {
 			at, forks = len(forks), append(forks, HostFork{Fork: *fork, Node: s.Node})
 		}
@@ -44,6 +47,19 @@ func (c *Cluster) Forks(now time.Time) (forks []HostFork) {
 		}
 	}
 	return forks
+}
+
+// newerForkOfFiles returns the fork of a dumped database's files, unless the dump has newer data. Their restore ends both.
+func (c *Cluster) newerForkOfFiles(dump *Source, own *state.Fork, now time.Time) *state.Fork {
+	for _, s := range c.Sources.All {
+		if dump.Dump == nil || s.Node != dump.Node || !s.hasFilesOf(dump.Dump.Service) {
+			continue
+		}
+		if fork := c.History.ForkOf(s, now); fork != nil && fork.IsByTwin == own.IsByTwin && !own.Missed.At.After(fork.Missed.At) {
+			return fork
+		}
+	}
+	return nil
 }
 
 // ForkOfSource returns the fork that includes a source, or nil.
@@ -57,9 +73,11 @@ func ForkOfDatabase(forks []HostFork, name string) *HostFork {
 }
 
 func (f HostFork) hasFilesOf(database string) bool {
-	return slices.ContainsFunc(f.Sources, func(s *Source) bool {
-		return s.Dump == nil && slices.ContainsFunc(s.Databases, func(db state.Database) bool { return db.Name == database })
-	})
+	return slices.ContainsFunc(f.Sources, func(s *Source) bool { return s.hasFilesOf(database) })
+}
+
+func (s *Source) hasFilesOf(database string) bool {
+	return s.Dump == nil && slices.ContainsFunc(s.Databases, func(db state.Database) bool { return db.Name == database })
 }
 
 // SourceIDs returns the sorted IDs of the fork's sources.
@@ -67,11 +85,18 @@ func (f HostFork) SourceIDs() []string { return lists.SortedUnique(lists.Map(f.S
 
 // Reason returns the fork's cause as a clause.
 func (f HostFork) Reason() string {
+	if f.IsByTwin {
+		return "another machine runs as " + f.Node + ", and has stored its own data at " + words.Second(f.Missed.At.UTC())
+	}
 	return f.Node + " went back to a snapshot, or another machine runs as " + f.Node + ": " + f.DescribeTimes()
 }
 
-// Remedy returns the commands that restore the newer data, and that accept the host's.
+// Remedy returns the commands that restore the newer data, and that accept the host's. A twin's data is not offered.
 func (f HostFork) Remedy(c *Cluster, advisor cmdline.Advisor) string {
+	accept := "requeen apply -backup " + cmdline.Approve(diag.HostForked+":"+f.Node)
+	if f.IsByTwin {
+		return "Switch that machine off, and then go on with what " + f.Node + " has: " + accept
+	}
 	restored := lists.Filter(f.Sources, func(s *Source) bool { return s.Dump == nil || !f.hasFilesOf(s.Dump.Service) })
 	ids := lists.SortedUnique(lists.Map(restored, (*Source).ID))
 	named := lists.FindPointer(c.History.ReadableManifestsOfSwarm(), func(b *state.Backup) bool { return b.ID == f.Backup })
@@ -82,7 +107,7 @@ func (f HostFork) Remedy(c *Cluster, advisor cmdline.Advisor) string {
 		}
 	}
 	return "To restore the newer data: " + advisor.Offer(restore) + ". Or to go on with what " + f.Node +
-		" has, once any twin is off: requeen apply -backup " + cmdline.Approve(diag.HostForked+":"+f.Node)
+		" has, once any twin is off: " + accept
 }
 
 // missesWholeBackup reports whether all that a backup holds is newer than what the cluster has, as on a single server.

@@ -83,6 +83,8 @@ type BackupData struct {
 	Fork *Fork `json:"fork,omitempty"`
 	// HasAcceptedFork reports that a person has accepted it in spite of a fork.
 	HasAcceptedFork bool `json:"has_accepted_fork,omitempty"`
+	// ForksEndedAt is when it was last restored, or accepted in spite of a fork. Runs up to then are no longer compared.
+	ForksEndedAt time.Time `json:"forks_ended_at,omitzero"`
 	// Changed tells that files changed or vanished while they were read.
 	Changed bool `json:"changed,omitempty"`
 	// ShrunkFrom is the size of the last good copy, where this one has lost most of that. It is

@@ -7,8 +7,9 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// MaxRememberedRuns is the number of backups and WAL streams that a host remembers.
-const MaxRememberedRuns = 64
+// MaxRememberedRuns is the number of backups and WAL streams that a host remembers. With hourly backups that is three
+// weeks, so a weekly one still finds that its last run is missing, and records the fork.
+const MaxRememberedRuns = 512
 
 // HostHistory is what a host remembers of the runs that have stored its data. It lies on the host's disk, so it goes back
 // with a snapshot. A run writes it before the repository, so no killed run leaves the repository ahead.
@@ -56,12 +57,30 @@ func (h *HostHistory) LastRunBefore(limit time.Time) (last time.Time) {
 	return last
 }
 
+// FirstRunAfter returns the time of the first remembered run after a time, or else that of the last run.
+func (h *HostHistory) FirstRunAfter(limit time.Time) time.Time {
+	if at := slices.IndexFunc(h.Runs, func(r RememberedRun) bool { return r.At.After(limit) }); at >= 0 {
+		return h.Runs[at].At
+	}
+	return h.Runs[len(h.Runs)-1].At
+}
+
+// LastRun returns the repository's record of the host's last run.
+func (h *HostHistory) LastRun(node string) *StoringRun {
+	run := h.Runs[len(h.Runs)-1]
+	return &StoringRun{Node: node, Lineage: h.Lineage, Serial: run.Serial, At: run.At}
+}
+
 // Fork says that a host's data does not continue what is stored of it: the host went back to a snapshot, or has a twin.
 type Fork struct {
 	// Missed is the newest run that the host does not remember.
 	Missed StoringRun `json:"missed"`
 	// Backup is the ID of the backup with that run's data, or of the one on which its WAL is replayed.
 	Backup string `json:"backup"`
+	// Stream is the ID of the WAL stream, if that run has stored WAL.
+	Stream string `json:"stream,omitempty"`
+	// IsByTwin reports that the host continues the history, and that the missed run is of a machine which does not.
+	IsByTwin bool `json:"is_by_twin,omitempty"`
 	// RememberedAt is the time of the last run before it that the host remembers.
 	RememberedAt time.Time `json:"remembered_at,omitzero"`
 }

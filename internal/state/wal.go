@@ -40,6 +40,8 @@ type WALStream struct {
 	Machines []string `json:"machines"`
 	// Run is the host's record of the last run that has stored segments.
 	Run *StoringRun `json:"run,omitempty"`
+	// ForkedAt is set if the host did not remember the previous stream. It is the time of its first run since that one.
+	ForkedAt time.Time `json:"forked_at,omitzero"`
 	// Batches are sorted by their end. A batch whose manifest is missing is left out.
 	Batches []WALBatch `json:"batches,omitempty"`
 }

@@ -22,12 +22,21 @@ func (t *managerBackupTask) markForks(list []ports.StoredData) {
 			return s.ID < t.Step.ID && s.Kind == document.RestoreVolume && s.DataRestore.Kind+"."+s.DataRestore.Name == d.ID()
 		})
 		fork := cmp.Or(planned[d.ID()].Fork, continuity.ForkOf(d.Node, d.ID()))
+		if !d.IsOnHostDisk() {
+			continue
+		}
+		d.ForksEndedAt = continuity.ForksEndedAt(d.Node, d.ID())
 		switch {
-		case fork == nil || isRestored || !d.IsOnHostDisk():
+		case fork == nil:
+		case isRestored:
+			d.ForksEndedAt = t.Clock.Now().UTC()
 		case t.Request.Approval.AcceptsFork(d.Node):
-			d.IsAccepted, d.HasAcceptedFork = true, true
+			d.IsAccepted, d.HasAcceptedFork, d.ForksEndedAt = true, true, t.Clock.Now().UTC()
 		default:
 			d.Fork = fork
 		}
 	}
 }
+
+// noteUnrecorded reports a host that has not taken the record of the backup.
+func (t *managerBackupTask) noteUnrecorded(problem error) { t.Note(t.Step, "%v", problem) }

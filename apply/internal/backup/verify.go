@@ -177,6 +177,7 @@ func (t *managerBackupTask) storeRequest(st state.HostRun) ports.StoreRequest {
 	req.TaskImages = slices.DeleteFunc(slices.Clone(req.TaskImages), func(i state.TaskImage) bool { return t.isReplacedImage(i.ID, req.Data) })
 	t.markAccepted(req.Data)
 	t.markForks(req.Data)
+	req.NoteUnrecorded = t.noteUnrecorded
 	req.Accepted = lists.Filter(lists.Map(req.Data, func(d ports.StoredData) string { return d.Data.ID() }), t.Request.Approval.Accepts)
 	h := t.LatestObservation.Host(t.Step.Node)
 	if h != nil && st.Live { // it may have been upgraded since, and a copy of it is for no older engine

@@ -1,9 +1,12 @@
 package lineage
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -16,54 +19,154 @@ type Continuity struct {
 // NewContinuity returns the comparison for an observation. It leaves out the backups that are dated after now.
 func NewContinuity(st *state.State, now time.Time) Continuity { return Continuity{st, now} }
 
-// newestWith returns the newest backup of a source, in any repository and whatever is known against it, or nil.
-func (c Continuity) newestWith(source string) (newest *state.Backup) {
+// storedCopy is a source's entry in a backup.
+type storedCopy struct {
+	*state.BackupData
+	backup *state.Backup
+}
+
+// copiesOn returns the copies of a source since it came to a host, newest first. They are from any repository, whatever is
+// known against them.
+func (c Continuity) copiesOn(h *state.Host, source string) (copies []storedCopy) {
+	if h == nil || h.History == nil {
+		return nil
+	}
 	for _, r := range c.observed.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			counts := b.Problem == nil && !b.IsUndo() && !b.TakenAt.After(c.now.Add(MaxClockSkew))
-			if counts && (newest == nil || b.TakenAt.After(newest.TakenAt)) && b.Holds(source) {
-				newest = b
+			if b.Problem != nil || b.IsUndo() || b.TakenAt.After(c.now.Add(MaxClockSkew)) {
+				continue
+			}
+			if held := b.Source(source); held != nil && !held.Missing {
+				copies = append(copies, storedCopy{held, b})
 			}
 		}
 	}
-	return newest
+	slices.SortStableFunc(copies, func(a, b storedCopy) int { return b.backup.TakenAt.Compare(a.backup.TakenAt) })
+	if at := slices.IndexFunc(copies, func(d storedCopy) bool { return d.Run != nil && !c.isOfHost(h, d.Run) }); at >= 0 {
+		return copies[:at+1] // The host's WAL may continue that one.
+	}
+	return copies
 }
 
 // ForkOf returns how a source on a host fails to continue what is stored of it, or nil if it does continue that. A fork
 // lasts until the source is restored, or a backup has accepted it.
 func (c Continuity) ForkOf(node, source string) *state.Fork {
-	h, newest := c.observed.Host(node), c.newestWith(source)
-	if h == nil || h.History == nil || newest == nil {
+	h := c.observed.Host(node)
+	copies := c.copiesOn(h, source)
+	if len(copies) == 0 {
 		return nil
 	}
-	held := newest.Source(source)
-	fork := c.forkInBackup(h, newest.ID, held)
-	since, base := newest.TakenAt, newest.ID
-	if fork != nil {
-		since, base = fork.Missed.At, fork.Backup
-	}
-	if run := c.missedWALRun(h, held); run != nil && run.At.After(since) {
-		fork = newFork(h, run, base)
-	}
-	if fork == nil || isRestoredSince(h, newest.SourcesOfSameDatabase(held), fork.Missed.At) {
-		return nil
-	}
-	return fork
+	return c.forkAfter(h, copies, c.forksEndedAt(h, copies))
 }
 
-// forkInBackup returns the fork that the newest copy of a source shows, or nil.
-func (c Continuity) forkInBackup(h *state.Host, backup string, held *state.BackupData) *state.Fork {
-	isMarked := held.Fork != nil && c.isOfHost(h, &held.Fork.Missed)
-	switch isMissed := c.isMissed(h, backup, held.Run); {
-	case isMarked && !isMissed: // The host has stored its data since, which ends nothing.
-		return held.Fork
-	case isMarked && h.History.Lacks(held.Fork.Backup, &held.Fork.Missed): // It went back again.
-		return held.Fork
-	case isMissed:
-		return newFork(h, held.Run, backup)
+// ForksEndedAt returns the time up to which a restore or an acceptance has dealt with the runs that a host has missed of a
+// source. Each new copy repeats it, because the host's record of the restore and the accepted backup are deleted in time.
+func (c Continuity) ForksEndedAt(node, source string) time.Time {
+	h := c.observed.Host(node)
+	if copies := c.copiesOn(h, source); len(copies) > 0 {
+		return c.forksEndedAt(h, copies)
 	}
-	return nil
+	return time.Time{}
+}
+
+func (c Continuity) forksEndedAt(h *state.Host, copies []storedCopy) time.Time {
+	newest := copies[0]
+	times := lists.Map(newest.backup.SourcesOfSameDatabase(newest.BackupData), func(id string) time.Time { return restoredAt(h, id) })
+	for _, d := range copies {
+		if !c.isMissed(h, d.backup.ID, d.Run) {
+			times = append(times, d.ForksEndedAt)
+		}
+	}
+	if newest.Dump != nil && len(h.DataRestores) > 0 {
+		times = append(times, c.filesRestoredUpTo(h, newest.BackupData))
+	}
+	return slices.MaxFunc(times, time.Time.Compare)
+}
+
+// filesRestoredUpTo returns the time of the newest missed run of a dumped database's files, if those were restored since.
+// They may be in the backups of another block.
+func (c Continuity) filesRestoredUpTo(h *state.Host, dump *state.BackupData) (last time.Time) {
+	var sources []string
+	for _, r := range c.observed.Repositories {
+		for i := range r.Backups {
+			sources = append(sources, r.Backups[i].SourcesOfSameDatabase(dump)...)
+		}
+	}
+	for _, id := range lists.SortedUnique(sources) {
+		copies := c.copiesOn(h, id)
+		if id == dump.ID() || len(copies) == 0 {
+			continue
+		}
+		fork := c.forkAfter(h, copies, time.Time{})
+		if fork != nil && fork.Missed.At.After(last) && !fork.Missed.At.After(restoredAt(h, id)) {
+			last = fork.Missed.At
+		}
+	}
+	return last
+}
+
+func restoredAt(h *state.Host, source string) time.Time {
+	stamp, _, _ := strings.Cut(h.LastRestoreOf(source), "-")
+	at, _ := time.Parse(state.IDTime, stamp) // zero without a restore
+	return at
+}
+
+// forkAfter returns the newest fork after a time. One that leaves the host behind comes before one that a twin has caused.
+func (c Continuity) forkAfter(h *state.Host, copies []storedCopy, since time.Time) (newest *state.Fork) {
+	for _, fork := range slices.Concat(c.forksInBackups(h, copies), c.forksInWAL(h, copies)) {
+		switch {
+		case !fork.Missed.At.After(since):
+		case newest == nil, newest.IsByTwin && !fork.IsByTwin:
+			newest = fork
+		case newest.IsByTwin == fork.IsByTwin && fork.Missed.At.After(newest.Missed.At):
+			newest = fork
+		}
+	}
+	return newest
+}
+
+// forksInBackups returns the forks that any of the copies show. The newest alone does not do, since its run may have been
+// unable to list a repository.
+func (c Continuity) forksInBackups(h *state.Host, copies []storedCopy) (forks []*state.Fork) {
+	hasOwnMark := false
+	for _, d := range copies {
+		isMarked := d.Fork != nil && c.isOfHost(h, &d.Fork.Missed)
+		switch isMissed := c.isMissed(h, d.backup.ID, d.Run); {
+		case isMarked && !isMissed && !hasOwnMark: // The host has stored its data since, which ends nothing.
+			forks, hasOwnMark = append(forks, d.Fork), true
+		case !isMissed:
+		case !isMarked || d.Fork.IsByTwin:
+			forks = append(forks, newFork(h, d.Run, d.backup.ID))
+		case h.History.Lacks(cmp.Or(d.Fork.Stream, d.Fork.Backup), &d.Fork.Missed): // It went back again.
+			forks = append(forks, d.Fork)
+		default: // The copy is from a machine that lacks one of this host's runs.
+			fork := newFork(h, d.Run, d.backup.ID)
+			fork.IsByTwin = true
+			forks = append(forks, fork)
+		}
+	}
+	return forks
+}
+
+// forksInWAL returns a fork for each stream of a source's databases whose last run the host does not remember.
+func (c Continuity) forksInWAL(h *state.Host, copies []storedCopy) (forks []*state.Fork) {
+	held := copies[0]
+	for _, r := range c.observed.Repositories {
+		for _, s := range r.WAL {
+			isOfCopy := slices.ContainsFunc(held.Instances, func(i state.Instance) bool { return i.Mark == s.Mark }) &&
+				(len(held.Databases) == 0 || slices.Contains(held.ServerNames(), s.Database))
+			if !isOfCopy || !c.isMissed(h, s.ID, s.Run) {
+				continue
+			}
+			isBase := func(d storedCopy) bool { return d.Fork == nil && !d.backup.TakenAt.After(s.Run.At) }
+			isOnBranch := func(run state.RememberedRun) bool { return run.ID == s.ID || run.At.Equal(s.ForkedAt) }
+			fork := newFork(h, s.Run, cmp.Or(lists.Find(copies, isBase), held).backup.ID)
+			fork.Stream, fork.IsByTwin = s.ID, !s.ForkedAt.IsZero() && !slices.ContainsFunc(h.History.Runs, isOnBranch)
+			forks = append(forks, fork)
+		}
+	}
+	return forks
 }
 
 func newFork(h *state.Host, missed *state.StoringRun, backup string) *state.Fork {
@@ -79,24 +182,6 @@ func (c Continuity) isOfHost(h *state.Host, run *state.StoringRun) bool {
 // isMissed reports whether a host should remember a run, and does not. It can't show one that has followed the observation.
 func (c Continuity) isMissed(h *state.Host, id string, run *state.StoringRun) bool {
 	return h.History.Lacks(id, run) && c.isOfHost(h, run) && run.At.Before(c.observed.ObservedAt.Truncate(time.Second))
-}
-
-// missedWALRun returns the newest run that has stored WAL of a copy's databases, and that the host does not remember.
-func (c Continuity) missedWALRun(h *state.Host, held *state.BackupData) (newest *state.StoringRun) {
-	for _, r := range c.observed.Repositories {
-		for _, s := range r.WAL {
-			isOfCopy := slices.ContainsFunc(held.Instances, func(i state.Instance) bool { return i.Mark == s.Mark }) &&
-				(len(held.Databases) == 0 || slices.Contains(held.ServerNames(), s.Database))
-			if isOfCopy && c.isMissed(h, s.ID, s.Run) && (newest == nil || s.Run.At.After(newest.At)) {
-				newest = s.Run
-			}
-		}
-	}
-	return newest
-}
-
-func isRestoredSince(h *state.Host, sources []string, since time.Time) bool {
-	return slices.ContainsFunc(sources, func(id string) bool { return h.LastRestoreOf(id) >= since.UTC().Format(state.IDTime) })
 }
 
 // IsMadeByOwnHosts reports whether a backup was read from the machines that have its nodes' names now, as far as is known.

@@ -260,4 +260,7 @@ func (s *Runner) printWALResult(database string, result walResult) {
 		_, _ = fmt.Fprintf(s.Out, "Stored the WAL of %s up to %s: %s in %s.\n", database, until,
 			words.Count(result.stored.Segments, "segment", "segments"), words.RoundSize(result.stored.Bytes))
 	}
+	if result.stored.Unrecorded != nil {
+		_, _ = fmt.Fprintln(s.Out, words.Sentence(result.stored.Unrecorded.Error()))
+	}
 }

@@ -37,6 +37,8 @@ type Base struct {
 	Mark, Machine string
 	// IsTrusted reports that nothing is known against the copy.
 	IsTrusted bool
+	// RecordedAt is when the host has recorded the backup, or zero.
+	RecordedAt time.Time
 }
 
 // Of returns what some repositories hold of a database.
@@ -80,7 +82,11 @@ func (a *Archive) addBases(b *state.Backup) {
 func BaseIn(backup string, held state.BackupData, database string) (_ Base, isBase bool) {
 	for _, db := range held.Databases {
 		if db.Name == database && !db.WAL.IsZero() && !held.Missing {
-			return Base{WALBase: *db.WAL, Backup: backup, Mark: held.InstanceMark(db.Directory), Machine: held.Machine}, true
+			base := Base{WALBase: *db.WAL, Backup: backup, Mark: held.InstanceMark(db.Directory), Machine: held.Machine}
+			if held.Run != nil {
+				base.RecordedAt = held.Run.At
+			}
+			return base, true
 		}
 	}
 	return Base{}, false

@@ -149,7 +149,7 @@ func (b Base) mayContinueIn(s Stream) bool {
 	isSameInstance := b.Mark == "" || b.Mark == s.Mark
 	isSameMachine := b.Machine == "" || slices.Contains(s.Machines, b.Machine)
 	hasStartedLater := s.Timeline == b.Timeline && s.ServerStartedAt.After(b.EndedAt)
-	return isSameInstance && isSameMachine && !hasStartedLater
+	return isSameInstance && isSameMachine && !hasStartedLater && !b.precedesForkOf(s)
 }
 
 // ancestorLeg finds the segments from start to end on the timeline that has the given index in a stream's history.

@@ -28,3 +28,16 @@ func TestForkIsFoundInWALAndInABackup(t *testing.T) {
 	}
 	expectEqual(t, "the grade of the forked copy", forked.Grade(source), state.GradeRuined)
 }
+
+func TestMarksOfBranchesAreRead(t *testing.T) {
+	const source = "volume.shop_pgdata"
+	accepted := decode[state.Backup](t, readFile(t, testdata, "history", "accepted.json"))
+	besideTwin := decode[state.Backup](t, readFile(t, testdata, "history", "beside-twin.json"))
+	forked := decode[repository.WALManifest](t, readFile(t, testdata, "history", "forked-wal.json")).Stream
+	expectEqual(t, "the acceptance", accepted.Source(source).HasAcceptedFork, true)
+	expectEqual(t, "the end of the forks", accepted.Source(source).ForksEndedAt.Format(time.TimeOnly), "17:57:20")
+	expectEqual(t, "the mark of a twin", besideTwin.Source(source).Fork.IsByTwin, true)
+	expectEqual(t, "the twin's stream", besideTwin.Source(source).Fork.Stream, forked.ID)
+	expectEqual(t, "the stream's run", forked.Run.Serial, uint64(6))
+	expectEqual(t, "the stream's fork", forked.ForkedAt.Format(time.TimeOnly), "17:57:25")
+}

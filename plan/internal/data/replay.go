@@ -125,7 +125,7 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 	for _, database := range planner.DatabasesIn(b.ID, held) {
 		replay := lists.Find(replays, func(r document.Replay) bool { return r.Database == database })
 		restoredAt, unreachableUntil := cmp.Or(replay.StoredUntil, b.TakenAt), planner.UnreachableUntil(b.ID, held, database)
-		repeated := p.restoreToRepeat(b.ID, held)
+		repeated, fork := p.restoreToRepeat(b.ID, held), planner.UndecidedFork(b.ID, held, database)
 		switch {
 		case repeated != nil && p.wantsLaterCommits(r, d, database):
 			archive := cluster.WALArchive(p.Cluster.Declared, p.Cluster.Observed, database)
@@ -134,6 +134,8 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 			}
 		case !replay.Target.IsZero() || p.In.Move.Stage != "" || wal.GoesElsewhere(held):
 		case r.From.Backup.IsUndo(): // The later WAL is that of the restore which this one undoes.
+		case fork != nil && p.wantsLaterCommits(r, d, database):
+			planner.RequireApprovalOfBranch(database, restoredAt, fork)
 		case !unreachableUntil.IsZero() && p.wantsLaterCommits(r, d, database):
 			planner.RequireApprovalOfLostCommits(database, b.ID, restoredAt, unreachableUntil)
 		default:

@@ -156,6 +156,28 @@ func (p Planner) RequireApprovalOfLostCommits(database, backup string, restoredA
 	p.Plan.Hazards = append(p.Plan.Hazards, hazard)
 }
 
+// UndecidedFork returns a second branch of the WAL of a database's copy if nobody has chosen between the two, or nil.
+func (p Planner) UndecidedFork(backup string, held state.BackupData, database string) *walchain.Stream {
+	base, isBase := walchain.BaseIn(backup, held, database)
+	if !isBase {
+		return nil
+	}
+	return p.archiveOf(database).UndecidedFork(base)
+}
+
+// RequireApprovalOfBranch adds the hazard that a database gets the first of two branches of its WAL.
+func (p Planner) RequireApprovalOfBranch(database string, restoredAt time.Time, other *walchain.Stream) {
+	hazard := document.Hazard{
+		Code: diag.OlderCopyUsed,
+		Text: fmt.Sprintf("The WAL of %s has two branches, because its host went back to a snapshot, or had a twin. "+
+			"It is restored as of %s on the branch that was stored first, which may be a twin's. "+
+			"It misses the commits of the other, which were stored up to %s.",
+			database, words.Second(restoredAt.UTC()), words.Second(other.Until().UTC())),
+		Remedy: "Approve this. Or, to leave out a twin's commits, restore " + database + " to a time before the twin was started.",
+	}
+	p.Plan.Hazards = append(p.Plan.Hazards, hazard)
+}
+
 // WarnOfNewerWAL adds a hazard if a database has stored WAL from after the time to which the plan restores it. all lists
 // the databases with stored WAL that the plan restores.
 func (p Planner) WarnOfNewerWAL(database string, restoredAt time.Time, all []string) {

@@ -138,7 +138,7 @@ func addBackupToObservation(st *state.State, repositories []string, b state.Back
 // ErrorIfBackupSuspect returns the error for a new backup that is suspect, and so does not count (safety rule 16), or that
 // has data of a host which went back to a snapshot. It returns nil for any other backup.
 func ErrorIfBackupSuspect(b *state.Backup) error {
-	if d := lists.Find(b.Data, func(d state.BackupData) bool { return d.Fork != nil }); d.Fork != nil {
+	if d := lists.Find(b.Data, func(d state.BackupData) bool { return d.Fork != nil }); d.Fork != nil && len(b.Suspect) == 0 {
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.HostForked,
 			Summary: "Backup " + b.ID + " was made, but its data from " + d.Node + " does not become latest",
 			Detail:  d.Node + " went back to a snapshot, or has a twin.", Remedy: diag.Remedy(diag.HostForked)}

@@ -1,8 +1,10 @@
 package assessment
 
 import (
+	"errors"
 	"testing"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/command/operation/observation"
 	"github.com/requeen/requeen/internal/report/advice"
 	"github.com/requeen/requeen/internal/state"
@@ -29,5 +31,12 @@ func TestVerdictsShareACheckerUntilTheirInputChanges(t *testing.T) {
 	}
 	if known = observation.WithInventory(ws, new(*in.State)); checker() == second {
 		t.Error("the checker does not know the new observation")
+	}
+}
+
+func TestForkDoesNotHideASuspectSwarmState(t *testing.T) {
+	b := &state.Backup{Suspect: []string{"it has no services"}, Data: []state.BackupData{{Fork: &state.Fork{}}}}
+	if problem, _ := errors.AsType[diag.Diagnostic](ErrorIfBackupSuspect(b)); problem.Code != diag.SuspectBackup {
+		t.Errorf("the error is %v", problem)
 	}
 }

@@ -19,9 +19,20 @@ func (room *Effects) withRunRecorded(ctx context.Context, req ports.StoreRequest
 	}
 	isOnHost := func(d ports.StoredData) bool { return d.Data.IsOnHostDisk() }
 	nodes := lists.SortedUnique(lists.Map(lists.Filter(req.Data, isOnHost), func(d ports.StoredData) string { return d.Data.Node }))
+	problems := make([]error, len(nodes))
 	runs := parallel.Map(nodes, reach.MaxConcurrentNodes, func(node string) *state.StoringRun {
-		return room.Reach.RecordRun(ctx, node, req.Run.Cluster, req.Run.ID)
+		history, err := room.Reach.RecordRun(ctx, node, req.Run.Cluster, req.Run.ID)
+		if err != nil {
+			problems[slices.Index(nodes, node)] = err
+			return nil
+		}
+		return history.LastRun(node)
 	})
+	for _, problem := range problems {
+		if problem != nil && req.NoteUnrecorded != nil {
+			req.NoteUnrecorded(problem)
+		}
+	}
 	return lists.Map(req.Data, func(d ports.StoredData) ports.StoredData {
 		if isOnHost(d) {
 			d.Data.Run = runs[slices.Index(nodes, d.Data.Node)]

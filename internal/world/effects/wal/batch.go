@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -13,6 +12,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/application/database"
@@ -41,11 +41,37 @@ func (r *run) storeBatch(ctx context.Context) error {
 		return err
 	}
 	if m.Archive = &stored; r.server.RecordRun != nil {
-		m.Stream.Run = cmp.Or(r.server.RecordRun(m.Stream.ID), m.Stream.Run)
+		r.record(&m.Stream)
 	}
 	r.result.Segments += int((m.Batch.End - m.Batch.Start) / r.segmentBytes())
 	r.result.Bytes += stored.Size
 	return r.to.repo.WAL().Commit(ctx, *m)
+}
+
+// record has the host remember the run, and compares a new stream with the host's history.
+func (r *run) record(stream *state.WALStream) {
+	history, err := r.server.RecordRun(stream.ID)
+	if r.result.Unrecorded = err; err != nil {
+		return
+	}
+	if stream.Run == nil {
+		stream.ForkedAt = r.forkedAt(stream, history)
+	}
+	stream.Run = history.LastRun(r.server.Node)
+}
+
+// forkedAt returns WALStream.ForkedAt for a new stream. A new timeline is no fork, since its history says what it continues.
+func (r *run) forkedAt(stream *state.WALStream, history *state.HostHistory) time.Time {
+	for _, previous := range slices.Backward(r.to.streams) {
+		if previous.ID == stream.ID || previous.Mark != stream.Mark || previous.Timeline != stream.Timeline {
+			continue
+		}
+		if history.Lacks(previous.ID, previous.Run) && previous.Run.Node == r.server.Node {
+			return history.FirstRunAfter(previous.Run.At)
+		}
+		return previous.ForkedAt
+	}
+	return time.Time{}
 }
 
 var errUploadEnded = errors.New("the upload has ended")

@@ -36,7 +36,7 @@ func (e *Effects) StoreWAL(ctx context.Context, source ports.WALSource) (stored 
 	if err != nil {
 		return stored, err
 	}
-	recordRun := func(stream string) *state.StoringRun {
+	recordRun := func(stream string) (*state.HostHistory, error) {
 		return e.Reach.RecordRun(ctx, s.node, e.Reach.Repositories[first.repo.Name()].Cluster, stream)
 	}
 	return places.store(ctx,
@@ -47,8 +47,8 @@ func (e *Effects) StoreWAL(ctx context.Context, source ports.WALSource) (stored 
 type Server struct {
 	Name, Node, Machine string
 	Client              database.WALClient
-	// RecordRun has the host remember that a batch of a stream is about to be stored. It may be nil, or return nil.
-	RecordRun func(stream string) *state.StoringRun
+	// RecordRun has the host remember that a batch of a stream is about to be stored. It may be nil.
+	RecordRun func(stream string) (*state.HostHistory, error)
 }
 
 // Store is Effects.StoreWAL for a server that has been found, and repositories that are open.
