@@ -148,7 +148,11 @@ func (s *Commands) showNextAfterGet(opts GetOptions, files []string, id string) 
 	case len(opts.Hosts) > 0:
 		next = "apply" + flags + "    # shows the recovery, and asks before it changes anything"
 	}
-	next = "requeen " + cmdline.Flag("chdir", opts.Out) + " " + next
+	out := opts.Out
+	if s.Chdir != "" && !filepath.IsAbs(out) { // The user's shell is not in the directory of -chdir.
+		out = filepath.Join(s.Chdir, out)
+	}
+	next = "requeen " + cmdline.Flag("chdir", out) + " " + next
 	if s.SuggestedAsOfCommand() != "" {
 		s.PrintfUnlessJSON("Backups were lost, so an intruder may have made this one. Only if there was no break-in: %s\n", next)
 		next = s.SuggestedAsOfCommand()

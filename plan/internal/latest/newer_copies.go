@@ -55,7 +55,9 @@ func (p *Finder) WarnOfChosenCopies() {
 		for _, isAfterTime := range []bool{false, true} {
 			among := lists.Filter(skips, func(s restorepoint.Skip) bool {
 				isDiscarded := !c.replacesDamaged && p.wasDiscardedByRecovery(s.Backup)
-				return p.isAfterNamedTime(s.Backup) == isAfterTime && !s.LosesNothing() && !isDiscarded
+				// The later backup of a host that went back has older data, and RQ541 recommends this very restore.
+				isRejectedFork := s.Copy != nil && s.Copy.Fork != nil && c.source.Fork == nil && !p.ChoosesBackupAutomatically()
+				return p.isAfterNamedTime(s.Backup) == isAfterTime && !s.LosesNothing() && !isDiscarded && !isRejectedFork
 			})
 			for _, skip := range p.skipsToReport(c, among) {
 				passed = append(passed, skippedNewerCopy{c, skip.Backup, p.skippedCopyCode(c, skip.Backup), describeCause(skip)})
@@ -256,7 +258,11 @@ func (p *Finder) skippedCopiesHazard(group []skippedNewerCopy) document.Hazard {
 		return h
 	}
 	if o.code != diag.OlderCopyUsed {
-		h.Remedy = "To restore the newer copy: " + p.Offer(p.restoreOfNewerCopies(group))
+		purpose := "To restore the newer copy: "
+		if o.newer.CopyOf(o.source).Fork != nil {
+			purpose = "Its data may be older. To restore it anyway: "
+		}
+		h.Remedy = purpose + p.Offer(p.restoreOfNewerCopies(group))
 		return h
 	}
 	h.Remedy = "To try the newer copy, pin its backup now (requeen backup pin " +
@@ -273,6 +279,9 @@ func (p *Finder) skippedCopiesHazard(group []skippedNewerCopy) document.Hazard {
 // release.
 func (p *Finder) restoreOfNewerCopies(group []skippedNewerCopy) cmdline.Restore {
 	newer := group[0].newer
+	if p.In.Config.IsCopy() { // A copy takes only whole applications.
+		return newer.RestoreOf(p.In.Only...)
+	}
 	restoresServices := slices.ContainsFunc(p.Plan.Steps, document.Step.BringsObjects)
 	var parts []string
 	for _, o := range group {
