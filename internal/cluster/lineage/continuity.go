@@ -160,6 +160,9 @@ func (c Continuity) forksInWAL(h *state.Host, copies []storedCopy) (forks []*sta
 				continue
 			}
 			isBase := func(d storedCopy) bool { return d.Fork == nil && !d.backup.TakenAt.After(s.Run.At) }
+			if !slices.ContainsFunc(copies, isBase) && c.hasEndedUnderAnotherID(s) {
+				continue
+			}
 			isOnBranch := func(run state.RememberedRun) bool { return run.ID == s.ID || run.At.Equal(s.ForkedAt) }
 			fork := newFork(h, s.Run, cmp.Or(lists.Find(copies, isBase), held).backup.ID)
 			fork.Stream, fork.IsByTwin = s.ID, !s.ForkedAt.IsZero() && !slices.ContainsFunc(h.History.Runs, isOnBranch)
@@ -167,6 +170,18 @@ func (c Continuity) forksInWAL(h *state.Host, copies []storedCopy) (forks []*sta
 		}
 	}
 	return forks
+}
+
+// hasEndedUnderAnotherID reports whether any copy of a stream's database says that the stream's fork has ended. A new or
+// renamed block gives a source another ID, whose copies lack that time.
+func (c Continuity) hasEndedUnderAnotherID(s state.WALStream) bool {
+	hasEnded := func(d state.BackupData) bool {
+		isOfStream := slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return i.Mark == s.Mark })
+		return isOfStream && !d.ForksEndedAt.Before(s.Run.At)
+	}
+	return slices.ContainsFunc(c.observed.Repositories, func(r state.Repository) bool {
+		return slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return slices.ContainsFunc(b.Data, hasEnded) })
+	})
 }
 
 func newFork(h *state.Host, missed *state.StoringRun, backup string) *state.Fork {

@@ -45,6 +45,18 @@ func TestOnlyARestoreOrAnAcceptanceEndsAFork(t *testing.T) {
 	}
 }
 
+func TestAnEndedForkStaysEndedUnderANewID(t *testing.T) {
+	accepted, renamed := databaseFiles, databaseFiles
+	accepted.ForksEndedAt, renamed.Name = atHour(3), "renamed"
+	st := observedWith(state.Repository{
+		WAL:     []state.WALStream{{ID: "missed", Database: "db", Mark: "mark", Run: runAtHour(2)}},
+		Backups: []state.Backup{backupAtHour("accepted", 4, accepted), backupAtHour("own", 5, renamed)},
+	})
+	if fork := NewContinuity(st, atHour(9)).ForkOf("w1", renamed.ID()); fork != nil {
+		t.Errorf("the fork is %+v", fork)
+	}
+}
+
 func TestRestoreOfFilesEndsTheForkOfAnOlderDumpInAnotherBackup(t *testing.T) {
 	dump := state.BackupData{Kind: state.DataDatabase, Name: "db", Dump: &state.Dump{Service: "db"}}
 	for dumpHour, isFork := range map[int]bool{1: false, 3: true} {

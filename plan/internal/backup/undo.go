@@ -73,6 +73,21 @@ func (p *Planner) AddStopAndUndoSteps(r data.Restore, addStopSteps func()) {
 	}
 	p.warnOfUnsavedParts(u, fmt.Sprintf("backup %q can't read", n.Block.Name))
 	p.warnOfEarlyDumps(lists.Map(lists.Filter(n.Sources, needsServices), (*cluster.Source).ID))
+	if r.Purpose == data.PurposeSwarmUndo {
+		p.warnOfUnfinishedSwarmRestore(r)
+	}
+}
+
+// warnOfUnfinishedSwarmRestore names the undo of an unfinished restore of the swarm, since the new undo has half-restored data.
+func (p *Planner) warnOfUnfinishedSwarmRestore(r data.Restore) {
+	epoch := p.Cluster.Observed.Swarm.Epoch
+	isUnfinished := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
+		func(pending *cluster.PendingRestore) bool { return pending.ID == epoch })
+	if b := state.NewestUndo(p.Cluster.Observed.Repositories, epoch); isUnfinished && b != nil && b.ID != r.From.Backup.ID {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
+			Text:   "An earlier restore of the swarm is unfinished, so the undo returns to a half-restored state.",
+			Remedy: "To return to the state before that restore afterwards: " + cmdline.PlanRestore(b.ID).String()})
+	}
 }
 
 func restoreNoun(r data.Restore) string {
@@ -170,7 +185,7 @@ func holdsDestination(b *state.Backup, d data.RestoredSource) bool {
 // run since.
 func (p *Planner) undoOfInterruptedRestore(r data.Restore) (stored *state.Backup, hasReplaced bool) {
 	for _, pending := range cluster.PendingRestores(p.Cluster.Observed) {
-		isOfReplacedSwarm := r.Purpose == data.PurposeSwarmUndo && pending.ID == p.Cluster.Observed.Swarm.Epoch
+		isOfReplacedSwarm := r.Purpose == data.PurposeSwarmUndo && pending.ID == p.Cluster.Observed.Swarm.Epoch && !mayBeInUse(r)
 		isTakenOver := pending.ID == r.ID || slices.Contains(r.SupersededRestoreIDs, pending.ID) || isOfReplacedSwarm
 		if !isTakenOver || len(pending.Again) > 0 {
 			continue
@@ -193,6 +208,12 @@ func (p *Planner) undoOfInterruptedRestore(r data.Restore) (stored *state.Backup
 		}
 	}
 	return stored, hasReplaced
+}
+
+// mayBeInUse reports whether a service or a standalone container may have been writing to the data that r replaces.
+func mayBeInUse(r data.Restore) bool {
+	return len(r.StoppedServices()) > 0 ||
+		slices.ContainsFunc(r.ReplacedSources(), func(d data.RestoredSource) bool { return len(d.BackupRecord.Containers) > 0 })
 }
 
 // mayHaveRolledBackBeforeSwap reports whether an interrupted rollback may have changed something of which no host has a
