@@ -21,7 +21,7 @@ func (p *planner) recordWorkloadProblems() {
 	if p.SwarmAfterSteps != nil {
 		p.addExpectedFinalCheckProblems()
 	}
-	uncertain := p.workloadsMadeUncertainBySteps()
+	uncertain := slices.Concat(p.workloadsMadeUncertainBySteps(), p.applicationsStoppedForUndo())
 	for _, f := range health.SortBySeverity(lists.Filter(p.InitialHealthFindings(), document.IsTrouble)) {
 		t := document.TroubleOf(f)
 		t.HasCrashed = f.Node == "" && p.hasCrashOrUnfinishedUpdate(f)
@@ -39,6 +39,25 @@ func (p *planner) recordWorkloadProblems() {
 		p.Plan.Troubles = append(p.Plan.Troubles, t)
 	}
 	p.Plan.UncertainWorkloads = lists.SortedUnique(uncertain)
+}
+
+// applicationsStoppedForUndo returns the applications that an interrupted restore of the swarm may have stopped for its
+// undo, if the plan brings the old swarm back. Only that swarm has the record of the stop, and it does not answer yet.
+func (p *planner) applicationsStoppedForUndo() (names []string) {
+	startsUnseenSwarm := p.Cluster.Observed.Swarm == nil && p.Plan.Recovery != nil && p.Plan.Recovery.Rung == document.RungStart
+	if !startsUnseenSwarm {
+		return nil
+	}
+	for _, n := range p.Cluster.Membership.Nodes {
+		if id := n.FencedBy(); id != "" {
+			if undo := state.NewestUndo(p.Cluster.Observed.Repositories, id); undo != nil {
+				for _, d := range lists.Filter(undo.Data, func(d state.BackupData) bool { return d.Application != "" }) {
+					names = slices.Concat(names, []string{d.Application}, d.OtherApplications)
+				}
+			}
+		}
+	}
+	return names
 }
 
 // addExpectedFinalCheckProblems adds to the plan the problems that the check after the last step is expected to find.
