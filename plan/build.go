@@ -157,9 +157,9 @@ func (p *planner) phasesOf(kind planKind) []phase {
 		return []phase{p.refuseWrongClusterOrBackupTime, p.reportUnidentifiedNodes, p.shape.ReportObstaclesToCreation, p.stopIfGoalsUnmet, p.findDueBackups, p.backups.ReportBlockedBackups, p.stopIfGoalsUnmet,
 			p.shape.PlanSwarmCreation, p.schedules.AnnounceFirstBackupsAndSchedules}
 	case filesRestore:
-		return append(p.opening(), p.planFilesRestore, p.reportStateRecordProblem)
+		return append(p.opening(), p.planFilesRestore, p.reportForks, p.reportStateRecordProblem)
 	case partsRestore:
-		return append(p.opening(), p.planPartsRestore, p.reportStateRecordProblem)
+		return append(p.opening(), p.planPartsRestore, p.reportForks, p.reportStateRecordProblem)
 	case swarmRestore:
 		return slices.Concat(p.opening(), []phase{p.planSwarmRestore}, p.upkeep())
 	case partial: // recoveries are planned as a whole

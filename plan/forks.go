@@ -6,13 +6,13 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// reportForks reports the hosts that went back to a snapshot, or have a twin. A backup that is asked for may accept their
-// state, so its plan only warns. The backup that follows a restore reports what that has left out.
+// reportForks reports the hosts that went back to a snapshot, or have a twin, unless the plan restores all their data. A
+// backup that is asked for may accept their state, so its plan only warns. So does that of a recovery.
 func (p *planner) reportForks() {
-	if p.In.Restore != "" || slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData) {
-		return
-	}
 	for _, fork := range p.Cluster.Forks(p.In.Now) {
+		if fork = fork.WithoutSources(p.restoresWholeSource); len(fork.Sources) == 0 {
+			continue
+		}
 		u := fork.Unmet(p.Cluster, p.In.Advisor)
 		if p.In.Backup || p.Plan.Recovery != nil {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: u.Remedy})
@@ -20,4 +20,10 @@ func (p *planner) reportForks() {
 			p.AddUnmetGoal(u)
 		}
 	}
+}
+
+func (p *planner) restoresWholeSource(id string) bool {
+	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.RestoreVolume && s.DataRestore.Kind+"."+s.DataRestore.Name == id
+	})
 }

@@ -80,6 +80,17 @@ func (s *Source) hasFilesOf(database string) bool {
 	return s.Dump == nil && slices.ContainsFunc(s.Databases, func(db state.Database) bool { return db.Name == database })
 }
 
+// WithoutSources returns what is left of the fork after a restore of some sources. A database is restored by either its
+// files or its dump.
+func (f HostFork) WithoutSources(isRestored func(id string) bool) HostFork {
+	restored := lists.Filter(f.Sources, func(s *Source) bool { return isRestored(s.ID()) })
+	isDumpOf := func(dump, files *Source) bool { return dump.Dump != nil && files.hasFilesOf(dump.Dump.Service) }
+	f.Sources = lists.Filter(f.Sources, func(s *Source) bool {
+		return !slices.ContainsFunc(restored, func(r *Source) bool { return r == s || isDumpOf(r, s) || isDumpOf(s, r) })
+	})
+	return f
+}
+
 // SourceIDs returns the sorted IDs of the fork's sources.
 func (f HostFork) SourceIDs() []string { return lists.SortedUnique(lists.Map(f.Sources, (*Source).ID)) }
 
