@@ -23,7 +23,8 @@ func (r *stepRunners) hasReplacedAnything() bool {
 // renewUndo makes a resumed run that has swapped nothing read the undo's data again. It precedes the locks, which depend
 // on the remaining steps.
 func (r *runner) renewUndo(ctx context.Context) error {
-	if !r.Result.Resumed || !r.Plan.MakesUndo() || r.Progress.HasBegunToStopEngines() || !r.restores.HasSwappedNothing(ctx) {
+	canBackUpAgain := r.Result.Resumed && r.Plan.MakesUndo() && !r.Progress.HasBegunToStopEngines()
+	if !canBackUpAgain || !r.restores.HasSwappedNothing(ctx) {
 		return nil
 	}
 	return r.backups.ForgetUndoData()

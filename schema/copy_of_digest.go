@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Digest identifies the scripts and the replacements with which a copy is restored. It is so short that it confirms no
-// guess of a secret.
+// Digest identifies the scripts and the replacements with which a copy is restored. Each has 24 bits of a hash, which
+// reveals no random secret, but can confirm the guess of a weak one.
 func (c *CopyOf) Digest() string {
 	var scripts, replacements []string
 	for _, name := range keysOf(c.SQL) {

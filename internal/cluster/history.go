@@ -102,7 +102,8 @@ func (bh *BackupHistory) LatestSelector(repositories []*state.Repository, now ti
 	isBefore := func(b state.Backup) bool {
 		return b.Problem == nil && b.Kind == state.KindRegular && live.CreatedAt.After(b.TakenAt.Add(MaxSkew))
 	}
-	if live != nil && (live.ID != bh.swarmID || bh.Declared.IsCopy() || slices.ContainsFunc(bh.ReadableManifestsOfSwarm(), isBefore)) {
+	hasMadeBackups := live != nil && live.ID == bh.swarmID && !bh.Declared.IsCopy()
+	if !hasMadeBackups || slices.ContainsFunc(bh.ReadableManifestsOfSwarm(), isBefore) {
 		live = nil
 	}
 	return lineage.NewSelector(LineageInput(bh.Declared, bh.swarmID, repositories, now), live)

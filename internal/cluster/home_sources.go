@@ -62,7 +62,8 @@ func (dh *DataHomes) isAffectedBy(d *Source, h Home, faulty state.HomeDirectory)
 		return dh.readsDirectory(d, h.ID, faulty)
 	}
 	n := dh.membership.Node(d.Node)
-	return n != nil && faulty.Node == d.Node && faulty.Fault == state.DirectoryReplaced && dh.holdsDatabaseOf(h.Service, h.ID, n)
+	isReplacedHere := faulty.Node == d.Node && faulty.Fault == state.DirectoryReplaced
+	return n != nil && isReplacedHere && dh.holdsDatabaseOf(h.Service, h.ID, n)
 }
 
 // WasRedeployedWithNewData reports whether a source's service was deployed again with new data since its newest good

@@ -36,7 +36,8 @@ type StoringRun struct {
 }
 
 // Lacks reports whether a run of the host's lineage has stored a backup or a WAL stream, and the host does not remember it.
-// h and run may be nil. A run from before all that the host has room for counts as remembered.
+// h and run may be nil. Once the history has MaxRememberedRuns entries, a run that is older than all of them counts as
+// remembered.
 func (h *HostHistory) Lacks(id string, run *StoringRun) bool {
 	if h == nil || run == nil || run.Lineage != h.Lineage {
 		return false

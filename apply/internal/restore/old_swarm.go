@@ -26,7 +26,11 @@ func (r *Runner) ForgetOldSwarm(next document.Step) {
 func (r *Runner) RestartedInOldSwarm() []stale.Change {
 	stop, swarm := lists.Find(r.Plan.Steps, r.Plan.StopsOldSwarm), r.LatestObservation.Swarm
 	_, hasReplaced := r.Progress.Replacing()
-	if stop.ID == 0 || !r.Journal.Done(stop.ID) || hasReplaced || swarm == nil || swarm.Epoch == r.Plan.Recovery.ID {
+	hasStopped := stop.ID != 0 && r.Journal.Done(stop.ID)
+	if !hasStopped || hasReplaced {
+		return nil
+	}
+	if isOldSwarm := swarm != nil && swarm.Epoch != r.Plan.Recovery.ID; !isOldSwarm {
 		return nil
 	}
 	id := stop.DataRestore.ID

@@ -203,7 +203,8 @@ func (c Continuity) isMissed(h *state.Host, id string, run *state.StoringRun) bo
 func (c Continuity) IsMadeByOwnHosts(b *state.Backup) bool {
 	isOther := func(node, machine string) bool {
 		h := c.observed.Host(node)
-		return h != nil && h.MachineID != "" && machine != "" && machine != state.MachineMark(h.MachineID)
+		areBothKnown := h != nil && h.MachineID != "" && machine != ""
+		return areBothKnown && machine != state.MachineMark(h.MachineID)
 	}
 	isOfOtherManager := slices.ContainsFunc(b.Nodes, func(n state.BackupNode) bool {
 		return n.Name == b.Node && isOther(n.Name, n.Setup.Machine)

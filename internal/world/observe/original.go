@@ -26,7 +26,7 @@ func checkNoHostIsOfOriginal(cfg *schema.Config, hosts []state.Host, repositorie
 			refusals = append(refusals, diag.Diagnostic{Severity: diag.Error, Code: diag.WrongCluster, Node: h.Name,
 				Summary: fmt.Sprintf("Node %q of this copy is a host of cluster %q", h.Name, cfg.HistoryName()),
 				Detail:  evidence + " A copy would replace the data on it. Nothing was changed.",
-				Remedy:  "Put the address and the connection of an empty host into the node's block. " +
+				Remedy: "Put the address and the connection of an empty host into the node's block. " +
 					"If this host is empty, and only made from the same image, give it another hostname."})
 		}
 	}
