@@ -14,8 +14,8 @@ import (
 // IsRepositoryLostWith reports whether the named repository is stored on a node's host, and is not declared to survive
 // the loss of that host.
 func IsRepositoryLostWith(cfg *schema.Config, st *state.State, repository, node string) bool {
-	r, declared := cfg.Repository(repository), cfg.Node(node)
-	if r == nil || r.SurvivesHostLoss || declared == nil {
+	r := cfg.Repository(repository)
+	if r == nil || r.SurvivesHostLoss {
 		return false
 	}
 	server, isKnown := repositoryServer(r, st.Repository(repository))
@@ -23,7 +23,11 @@ func IsRepositoryLostWith(cfg *schema.Config, st *state.State, repository, node 
 		return false
 	}
 	if server == "" || isLoopback(server) {
-		return node == st.ObservedOn
+		return node == st.ObservedOn && cfg.Node(node) != nil
+	}
+	declared := cfg.Node(node)
+	if declared == nil {
+		return false
 	}
 	h := st.Host(node)
 	isOwnName := server == declared.Address || h != nil && server == h.Hostname
