@@ -29,30 +29,50 @@ func TestABackupIsNotComparedWithThoseOfATrial(t *testing.T) {
 	}
 }
 
-func TestWALAfterATrialMakesLatestAmbiguous(t *testing.T) {
-	at := func(hour int) time.Time { return time.Date(2026, 3, 10, hour, 0, 0, 0, time.UTC) }
-	made := func(id string, hour int, epoch, address string, machines ...string) state.Backup {
-		nodes := lists.Map(machines, func(m string) state.BackupNode { return state.BackupNode{Setup: state.Setup{Machine: m}} })
-		return state.Backup{ID: id, Kind: state.KindRegular, Verified: "raft", Epoch: epoch, Address: address, Nodes: nodes, TakenAt: at(hour)}
-	}
+func madeOnMachines(id string, hour int, epoch, address string, machines ...string) state.Backup {
+	nodes := lists.Map(machines, func(m string) state.BackupNode { return state.BackupNode{Setup: state.Setup{Machine: m}} })
+	return state.Backup{ID: id, Kind: state.KindRegular, Verified: "raft", Epoch: epoch, Address: address, Nodes: nodes,
+		TakenAt: atHour(hour)}
+}
+
+func latestIn(r *state.Repository) Choice {
+	selector := NewSelector(Input{Repositories: []*state.Repository{r}, Now: atHour(16)}, nil)
+	return selector.SelectLatest(func(*state.Backup) bool { return true })
+}
+
+func TestMachinesThatStoreAfterATrialMakeLatestAmbiguous(t *testing.T) {
 	for name, c := range map[string]struct {
-		newWorker   string
-		walUntil    int
-		isAmbiguous bool
+		newWorker            string
+		lastBackup, walUntil int
+		isAmbiguous          bool
 	}{
-		"a trial":                       {"w2", 15, true},
-		"a recovery":                    {"w2", 11, false},
-		"a recovery that keeps a node":  {"w1", 15, false},
-		"a recovery while that is down": {"", 15, false},
+		"a trial, and WAL since":        {"w2", 3, 15, true},
+		"a trial, and a backup since":   {"w2", 15, 11, true},
+		"a recovery":                    {"w2", 3, 11, false},
+		"a recovery that keeps a node":  {"w1", 3, 15, false},
+		"a recovery while that is down": {"", 3, 15, false},
 	} {
-		r := &state.Repository{
-			Backups: []state.Backup{
-				made("new", 13, "20260310T120000Z-aaaaaa", "10.9.9.9", "m2", c.newWorker), made("old", 3, "", "10.0.0.1", "m1", "w1")},
-			WAL: []state.WALStream{{Machines: []string{"w1"}, Batches: []state.WALBatch{{Until: at(c.walUntil)}}}},
+		for _, newAddress := range []string{"10.9.9.9", "10.0.0.1"} {
+			choice := latestIn(&state.Repository{
+				Backups: []state.Backup{
+					madeOnMachines("new", 13, "20260310T120000Z-aaaaaa", newAddress, "m2", c.newWorker),
+					madeOnMachines("old", c.lastBackup, "", "10.0.0.1", "m1", "w1")},
+				WAL: []state.WALStream{{Machines: []string{"w1"}, Batches: []state.WALBatch{{Until: atHour(c.walUntil)}}}},
+			})
+			if choice.IsAmbiguous() != c.isAmbiguous {
+				t.Errorf("after %s on %s the choice is %+v", name, newAddress, choice)
+			}
 		}
-		choice := NewSelector(Input{Repositories: []*state.Repository{r}, Now: at(16)}, nil).SelectLatest(func(*state.Backup) bool { return true })
-		if choice.IsAmbiguous() != c.isAmbiguous {
-			t.Errorf("after %s the choice is %+v", name, choice)
-		}
+	}
+}
+
+func TestABackupWhileARestoreWaitsIsNoSecondBranch(t *testing.T) {
+	const replaced = "20260310T020000Z-aaaaaa"
+	after := madeOnMachines("after", 14, "20260310T120000Z-bbbbbb", "10.0.0.1", "m1")
+	after.Raft.ReplacedEpochs = []string{replaced}
+	choice := latestIn(&state.Repository{Backups: []state.Backup{
+		after, madeOnMachines("meanwhile", 13, replaced, "10.0.0.1", "m1"), madeOnMachines("restored", 1, "", "10.0.0.1", "m1")}})
+	if choice.Latest == nil || choice.Latest.Backup.ID != after.ID {
+		t.Errorf("the choice is %+v", choice)
 	}
 }
