@@ -96,6 +96,23 @@ func (l *Lab) Reset(ctx context.Context, name string) error {
 	})
 }
 
+// ResetNode puts one node back to a snapshot, as a provider does. The other nodes and the repository stay as they are.
+func (l *Lab) ResetNode(ctx context.Context, name, node string) error {
+	return l.locked(ctx, func(st *state) error {
+		from, n := st.path("snapshots", name), st.find(node)
+		if n == nil || !exists(filepath.Join(from, "nodes", node)) {
+			return fmt.Errorf("lab %s has no snapshot %q of node %s", l.name, name, node)
+		}
+		if err := st.kill(ctx, node); err != nil {
+			return err
+		}
+		if err := st.putBackDisks(ctx, from, *n); err != nil {
+			return err
+		}
+		return st.powerOn(ctx)
+	})
+}
+
 // snapshots are the names of those that are whole, sorted.
 func (s *state) snapshots() []string {
 	found, _ := filepath.Glob(s.path("snapshots", "*", "state.json"))
@@ -154,25 +171,7 @@ func (s *state) keep(ctx context.Context, name string) error {
 
 // putBack replaces disks and files by those of a snapshot.
 func (s *state) putBack(ctx context.Context, from string) error {
-	err := parallel(s.Nodes, func(n Node) error {
-		for _, d := range append([]string{"work", "mnt"}, disks...) {
-			if err := os.RemoveAll(s.nodeDir(n.Name, d)); err != nil {
-				return err
-			}
-		}
-		for _, d := range []string{"work", "mnt"} {
-			if err := os.MkdirAll(s.nodeDir(n.Name, d), 0o755); err != nil {
-				return err
-			}
-		}
-		for _, d := range disks {
-			if err := copyTree(ctx, filepath.Join(from, "nodes", n.Name, d), s.nodeDir(n.Name, d)); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
+	if err := parallel(s.Nodes, func(n Node) error { return s.putBackDisks(ctx, from, n) }); err != nil {
 		return err
 	}
 	for _, f := range labFiles {
@@ -183,6 +182,26 @@ func (s *state) putBack(ctx context.Context, from string) error {
 			if err := copyTree(ctx, filepath.Join(from, f), s.path(f)); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// putBackDisks replaces the disks of a node that is off by those of a snapshot.
+func (s *state) putBackDisks(ctx context.Context, from string, n Node) error {
+	for _, d := range append([]string{"work", "mnt"}, disks...) {
+		if err := os.RemoveAll(s.nodeDir(n.Name, d)); err != nil {
+			return err
+		}
+	}
+	for _, d := range []string{"work", "mnt"} {
+		if err := os.MkdirAll(s.nodeDir(n.Name, d), 0o755); err != nil {
+			return err
+		}
+	}
+	for _, d := range disks {
+		if err := copyTree(ctx, filepath.Join(from, "nodes", n.Name, d), s.nodeDir(n.Name, d)); err != nil {
+			return err
 		}
 	}
 	return nil
