@@ -1,0 +1,27 @@
+package formats
+
+import (
+	"testing"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// Another digest for the same block would make every copy look outdated after an upgrade.
+func TestACopyKeepsItsDigest(t *testing.T) {
+	block := schema.CopyOf{
+		SQL:         map[string]string{"shop_db": "delete from orders;"},
+		Secrets:     map[string]schema.Secret{"shop_key": schema.NewSecret("for staging")},
+		Environment: map[string]map[string]schema.Secret{"shop_web": {"MODE": schema.NewSecret("staging")}},
+	}
+	labels := decode[map[string]string](t, readFile(t, testdata, "copy", "labels.json"))
+	expectEqual(t, "the service's label", labels[state.CopiedWithLabel], block.Digest())
+	applied := decode[state.Applied](t, readFile(t, testdata, "copy", "applied.json"))
+	expectEqual(t, "the state record", applied.CopiedWith, map[string]string{"shop": block.Digest()})
+}
+
+func TestScriptsOfASavedPlanAreRead(t *testing.T) {
+	step := decode[document.Step](t, readFile(t, testdata, "copy", "step.json"))
+	expectEqual(t, "the scripts", step.DataRestore.Scripts, []string{"shop_db"})
+}
