@@ -10,7 +10,7 @@ import (
 func (a *app) addAsOfFlags(root *cobra.Command) {
 	commands := []string{
 		"plan", "apply", "status", "ui", "backup list", "backup show", "backup verify", "backup drill", "backup get",
-		"backup diff", "backup copy", "backup find", "backup rows", "backup files", "backup dump",
+		"backup diff", "backup copy", "backup find", "backup rows", "backup history", "backup files", "backup dump",
 	}
 	for _, name := range commands {
 		cmd, _, _ := root.Find(strings.Fields(name))

@@ -53,6 +53,8 @@ type WALManifest struct {
 	UsedBytes int64 `json:"used_bytes,omitempty"`
 	// Libraries is the server's shared_preload_libraries when the batch was stored.
 	Libraries string `json:"libraries,omitempty"`
+	// Summary is nil if an earlier version has stored the batch.
+	Summary *WALSummary `json:"summary,omitempty"`
 	// Archive is nil for a batch without segments.
 	Archive    *state.StoredObject `json:"archive,omitempty"`
 	Recipients []string            `json:"recipients,omitempty"`

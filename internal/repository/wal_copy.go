@@ -46,6 +46,7 @@ func (w WALArchive) ImportBatch(ctx context.Context, from WALArchive, s *state.W
 	if err != nil {
 		return err
 	}
+	m.Summary = w.resealedSummary(from, m)
 	m.Archive = &stored
 	return w.Commit(ctx, m)
 }

@@ -45,5 +45,15 @@ func ParseBackupCutoffTime(text string, now time.Time) (before time.Time, isTime
 	return time.Time{}, false
 }
 
-// TimeArgument returns a time as a value of -restore that needs no quotes, and means the same in every time zone.
-func TimeArgument(at time.Time) string { return at.UTC().Format(time.RFC3339) }
+// ReplayTarget returns the target of a replay for a time that was parsed from text. It has a fraction of a second only if
+// the text names one.
+func ReplayTarget(text string, parsed time.Time) time.Time {
+	if strings.ContainsAny(text, ".,") {
+		return parsed.Truncate(time.Microsecond)
+	}
+	return parsed.Truncate(time.Second)
+}
+
+// TimeArgument returns a time as a value of -restore that needs no quotes, and means the same in every time zone. It keeps
+// the microseconds, by which PostgreSQL's commits differ.
+func TimeArgument(at time.Time) string { return at.UTC().Format("2006-01-02T15:04:05.999999Z07:00") }

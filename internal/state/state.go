@@ -35,6 +35,8 @@ type State struct {
 	Owned []OwnedAnswer `json:"-"`
 	// Registries are the answers to the questions of a restore's plan, by image reference; no file has them.
 	Registries map[string]RegistryAnswer `json:"-"`
+	// WALLosses are set while alarms about lost rows are reported; no file has them.
+	WALLosses []WALLoss `json:"-"`
 }
 
 // Host finds a host by its node's name: at once where they are sorted, as they are

@@ -102,6 +102,14 @@ func LastWALTime(batches []WALBatch) (until time.Time) {
 	return until
 }
 
+// WALLoss is the transaction with which a database has lost rows that an earlier backup has.
+type WALLoss struct {
+	Source, Backup string // the IDs of the database's source and of that backup
+	Deed           string // what the transaction did, such as "dropped a table"
+	// RestoreTo is the target of the restore that stops right before it.
+	CommittedAt, RestoreTo time.Time
+}
+
 // WALServer is the answer of a running PostgreSQL server that a point_in_time block names.
 type WALServer struct {
 	// Problem is why the server's WAL can't be stored. Without a code, the server has not answered.

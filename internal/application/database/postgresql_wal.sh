@@ -19,3 +19,26 @@ wal_files() { # DIRECTORY NAME…
 		cat "$file" 2>/dev/null && [ -e "$file" ] || fail "the server has removed the WAL segment $file"
 	done
 }
+
+# wal_records prints the records in finished segments. Before version 15, pg_waldump can select only one kind of them.
+wal_records() { # DIRECTORY FIRST LAST
+	postgres_address "$1" && read -r version <"$1/PG_VERSION" || fail "the server is not running"
+	has pg_waldump || fail "the image has no pg_waldump"
+	set -- -p "$1/pg_wal" "$2" "$3"
+	[ "$version" -lt 15 ] || set -- -r Heap -r Transaction -r Storage -r Standby -r Database "$@"
+	export TZ=UTC LC_ALL=C
+	exec pg_waldump "$@"
+}
+
+# wal_catalog prints the JSON of two queries. It runs the second in each database whose name the first prints after a dash.
+wal_catalog() { # DIRECTORY STATEMENT STATEMENT
+	backup_address "$1"
+	export PGOPTIONS="$PGOPTIONS -c statement_timeout=10s -c lock_timeout=1s" PGCLIENTENCODING=UTF8
+	postgres_login rolsuper </dev/null
+	psql -XAtqwc "$2" </dev/null | while IFS= read -r line; do
+		case $line in
+		-*) PGDATABASE=${line#-} psql -XAtqwc "$3" </dev/null || true ;;
+		*) printf '%s\n' "$line" ;;
+		esac
+	done
+}

@@ -69,7 +69,7 @@ func readsConfiguration(subcommand string) bool {
 func readsBackups(subcommand string) bool {
 	group, name, _ := strings.Cut(subcommand, " ")
 	switch name {
-	case "diff", "drill", "dump", "files", "find", "list", "rows", "show", "verify":
+	case "diff", "drill", "dump", "files", "find", "history", "list", "rows", "show", "verify":
 		return group == "backup"
 	}
 	return false

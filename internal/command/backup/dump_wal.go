@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -27,7 +26,7 @@ func (s *Commands) withWALUpToNamedTime(
 	if !isTime || block == nil || h.source.Dump != nil {
 		return h, nil
 	}
-	target = target.Truncate(time.Second)
+	target = state.ReplayTarget(argument, target)
 	base, _ := walchain.BaseIn(h.backupID, h.source, h.db.Name) // Without a base there is no route.
 	var err error
 	repositories := withOtherPlaces(h.repo, open, block)

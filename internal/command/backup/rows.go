@@ -71,6 +71,15 @@ func (s *Commands) ShowRowCountHistory(ctx context.Context, opts FindOptions) er
 	for _, h := range shown {
 		screen.WriteRowCountHistory(h)
 	}
+	searched := shown
+	if len(shown) == 0 {
+		searched = search.tables
+	}
+	for _, name := range lists.SortedUnique(lists.Map(searched, func(h *view.RowCountHistory) string { return h.Database.Name })) {
+		if open.Config.WALBackup(name) != nil {
+			screen.Prose("To find a loss in the stored WAL, also one since the last backup: requeen backup history " + words.Argument(name))
+		}
+	}
 	for i, h := range shown {
 		before, _, isBack := h.LargestRowLoss()
 		if before == nil || isBack {

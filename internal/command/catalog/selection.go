@@ -128,7 +128,7 @@ func (o Catalog) find(ctx context.Context, id string, checks bool, queries []res
 		if isTime && o.ReplaysWAL || hasSeveralEpochs(lists) { // WAL shows which of them still runs.
 			o.listWAL(ctx, lists)
 		}
-		if id, err = o.latest(lists, before, checks, queries); err != nil {
+		if id, err = o.latest(lists, typed, before, checks, queries); err != nil {
 			return nil, err
 		}
 		if isTime {
@@ -158,7 +158,9 @@ func (o Catalog) find(ctx context.Context, id string, checks bool, queries []res
 
 // latest returns the ID that "latest" means without a live swarm, and says which backups that passes over.
 // Unless before is zero, later backups do not count.
-func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool, queries []restorepoint.Query) (string, error) {
+func (o Catalog) latest(
+	lists []state.Repository, typed string, before time.Time, checks bool, queries []restorepoint.Query,
+) (string, error) {
 	isWanted := func(b *state.Backup) bool {
 		return slices.ContainsFunc(queries, func(q restorepoint.Query) bool { return q.Admits(lineage.Candidate{Backup: b}) })
 	}
@@ -169,7 +171,7 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 	var point restorepoint.Point
 	for _, q := range queries {
 		if q.ComparesBranches = true; o.ReplaysWAL {
-			q.At = before.Truncate(time.Second)
+			q.At = state.ReplayTarget(typed, before)
 		}
 		if point = chooser.Choose(q); point.Backup != nil || point.Branches.IsAmbiguous() {
 			break

@@ -36,7 +36,7 @@ type walServer struct {
 }
 
 func (m *machine) newWALServer(settings ...string) *walServer {
-	m.initdbFlags = []string{"--data-checksums"}
+	m.initdbFlags = append(m.initdbFlags, "--data-checksums")
 	base := []string{"archive_mode = off", "track_commit_timestamp = on", "max_slot_wal_keep_size = 1GB",
 		"min_wal_size = 2MB", "max_wal_size = 4MB"}
 	s := &walServer{server: m.newPrimary(append(base, settings...)...)}

@@ -2,7 +2,7 @@
 
 begin postgres
 copy "$pg"/bin/postgres "$pg"/bin/initdb "$pg"/bin/pg_controldata "$pg"/bin/psql "$pg"/bin/pg_basebackup "$pg"/bin/pg_dump "$pg"/bin/pg_dumpall "$pg"/bin/pg_restore "$pg"/lib/plpgsql.so "$pg"/lib/dict_snowball.so
-copy "$pg"/bin/pgbench "$pg"/bin/pg_amcheck "$pg"/lib/amcheck.so
+copy "$pg"/bin/pgbench "$pg"/bin/pg_amcheck "$pg"/bin/pg_waldump "$pg"/lib/amcheck.so
 for tool in psql pg_dump pg_dumpall pg_restore; do ln -s "$pg"/bin/$tool "$root/bin/$tool"; done
 cp -rL --parents /usr/share/postgresql/15 /usr/share/zoneinfo/UTC "$root"
 printf 'root:x:0:0::/tmp:/bin/sh\npostgres:x:999:999::/tmp:/bin/sh\n' >"$root/etc/passwd"

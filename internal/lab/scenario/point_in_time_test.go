@@ -222,14 +222,17 @@ func (s *walShop) copiesAsOf(entry ledgerEntry) {
 	}
 }
 
-// bringsDroppedDatabaseBack dumps and restores a database as of a time at which the next commit is that of its drop. The
-// WAL before it has a tablespace, whose directory only the service's container had.
+// bringsDroppedDatabaseBack dumps a database as of a time at which the next commit is that of its drop, and restores it as
+// backup history says. The WAL before it has a tablespace, whose directory only the service's container had.
 func (s *walShop) bringsDroppedDatabaseBack() {
 	s.t.Helper()
 	s.stopsWALTimer() // Its runs commit.
 	s.on("w1", inDatabase(`mkdir -p /tmp/disk/space && psql -v ON_ERROR_STOP=1 -c "create tablespace space location '/tmp/disk/space'" \
 		-c 'create table brief tablespace space as select 1' -c 'drop table brief' -c 'drop tablespace space' \
 		-c 'create database orders' -c '\c orders' -c 'create table paid as select generate_series(1, 500) n'`))
+	s.does("backup", "wal", "state") // It records the new names.
+	since := time.Now()
+	s.sql("update pgbench_accounts set filler = '' where aid <= 2000")
 	at := time.Now().UTC().Truncate(time.Second).Add(time.Second)
 	s.sql(fmt.Sprintf("select pg_sleep_until(to_timestamp(%d))", at.Unix()))
 	s.sql("drop database orders")
@@ -240,7 +243,13 @@ func (s *walShop) bringsDroppedDatabaseBack() {
 	if !strings.Contains(dump, "\n500\n") {
 		s.t.Errorf("the dump lacks the last row:\n%s", dump)
 	}
-	s.appliesWithoutAlarm(restoreFlags(at)...)
+	history := s.does("backup", "history", "shop_db", "-since", since.UTC().Format(time.RFC3339))
+	s.prints(history, "dropped the database", "updated 2,000 rows of pgbench_accounts", "-database=orders")
+	printed := regexp.MustCompile(`-restore=\S+ -only=database.shop_db`).FindString(history.stdout)
+	if printed == "" || hasText(history.stdout, "unknown,") {
+		s.t.Fatalf("the history has no restore, or is incomplete:\n%s", history.both())
+	}
+	s.appliesWithoutAlarm(append(strings.Fields(printed), "-approve="+diag.DataReplaced)...)
 	if rows := s.on("w1", inDatabase("psql -Atc 'select count(*) from paid' orders")); rows != "500" {
 		s.t.Errorf("the restored table has %s rows, want 500", rows)
 	}

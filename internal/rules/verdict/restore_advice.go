@@ -1,8 +1,12 @@
 package verdict
 
 import (
+	"fmt"
+
 	"github.com/requeen/requeen/internal/base/cmdline"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -15,7 +19,7 @@ type foundLoss struct {
 }
 
 // offer returns the advice that undoes the loss with as many stored commits as possible. r restores the backup before
-// the loss by its ID. Only the user can tell at which second a database that still runs has lost its data.
+// the loss by its ID. Unless the stored WAL shows the transaction, only the user can tell when the data was lost.
 func (l foundLoss) offer(c *cluster.Cluster, r cmdline.Restore) string {
 	if l.isWhole {
 		r = c.History.WithStoredCommits(r, l.sourceIDs...)
@@ -24,6 +28,19 @@ func (l foundLoss) offer(c *cluster.Cluster, r cmdline.Restore) string {
 	if !hasLaterCommits || c.Advisor.Refusal(r) != "" {
 		return c.Advisor.Offer(r)
 	}
-	return "restore the second before the loss: " + r.From(cmdline.AnyTime).String() +
+	for _, loss := range c.Observed.WALLosses {
+		exact := r.From(state.TimeArgument(loss.RestoreTo))
+		if loss.Backup == l.before.ID && loss.Source == l.sourceIDs[0] && c.Advisor.Refusal(exact) == "" {
+			return fmt.Sprintf("a transaction %s at %s. To restore every commit before it: %s",
+				loss.Deed, words.Second(loss.CommittedAt.UTC()), exact)
+		}
+	}
+	search := ""
+	if held := l.before.Source(l.sourceIDs[0]); held != nil {
+		if names := restorepoint.DatabasesWithWAL(c.Declared, c.Observed, l.before.ID, *held); len(names) > 0 {
+			search = ". To find that second: requeen backup history " + words.Argument(names[0])
+		}
+	}
+	return "restore the second before the loss: " + r.From(cmdline.AnyTime).String() + search +
 		". Or give up all commits since the backup: " + r.String()
 }

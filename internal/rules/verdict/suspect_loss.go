@@ -181,6 +181,10 @@ func LostTableNames(d *state.BackupData, earlier *state.BackupData) []string {
 	if earlier == nil {
 		return nil
 	}
+	return tableNames(earlier, lostTableMarks(d, earlier))
+}
+
+func lostTableMarks(d *state.BackupData, earlier *state.BackupData) []string {
 	marks := d.LostTables
 	for _, was := range earlier.Contents {
 		if now := d.ContentsLike(was); now != nil && len(d.LostTables) == 0 {
@@ -189,7 +193,7 @@ func LostTableNames(d *state.BackupData, earlier *state.BackupData) []string {
 			}))
 		}
 	}
-	return tableNames(earlier, marks)
+	return marks
 }
 
 func tableNames(d *state.BackupData, marks []string) (names []string) {

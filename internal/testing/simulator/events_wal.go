@@ -24,7 +24,7 @@ var walEvents = []event{
 	{usage: "store-wal", weight: 4, requires: storesAnyWAL, run: (*Run).storeWAL},
 	{usage: "note-time", weight: 2, requires: storesAnyWAL, run: func(r *Run, _ arguments) {
 		r.backend.Wait(time.Second) // a time has no fractions, and must follow the last write
-		r.notedTime = state.TimeArgument(time.Now())
+		r.notedTime = state.TimeArgument(time.Now().Truncate(time.Second))
 	}},
 	{usage: "lose-wal SERVICE", weight: 1, isHarmful: true,
 		requires: func(r *Run, a arguments) bool { return a.service.storesWAL && hasOneTask(r, a) },

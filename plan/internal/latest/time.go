@@ -30,7 +30,7 @@ type timeRequest struct {
 // time.
 func (p *Finder) limitSearchToRequestedTime() {
 	if before, isTime := state.ParseBackupCutoffTime(p.In.Restore, p.In.Now.In(cmp.Or(p.In.Zone, time.UTC))); isTime {
-		p.timeRequest = timeRequest{argument: p.In.Restore, target: before.Truncate(time.Second), before: before}
+		p.timeRequest = timeRequest{argument: p.In.Restore, target: state.ReplayTarget(p.In.Restore, before), before: before}
 		p.In.Restore, p.selector.TakenBefore = "latest", before
 	}
 }

@@ -117,8 +117,20 @@ func TestAdviceForLostRowsKeepsTheCommitsBeforeTheLoss(t *testing.T) {
 		plantest.Keep(st, suspect, before)
 		st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 30*time.Hour, time.Hour)}
 	}
-	for block, want := range map[string][]string{pointInTimeBlock: {cmdline.AnyTime, good}, "": {good}} {
+	dropped := ago(3 * time.Hour).Add(1500 * time.Microsecond)
+	found := []state.WALLoss{{Source: "volume.pg", Backup: good, Deed: "dropped a table", CommittedAt: dropped, RestoreTo: dropped}}
+	for _, test := range []struct {
+		block  string
+		losses []state.WALLoss
+		want   []string
+	}{
+		{pointInTimeBlock, nil, []string{cmdline.AnyTime, good}},
+		{pointInTimeBlock, found, []string{dropped.Format("2006-01-02T15:04:05.0000Z")}},
+		{"", nil, []string{good}},
+	} {
+		block, want := test.block, test.want
 		in := inputWith(t, running(loseRows), block)
+		in.State.WALLosses = test.losses
 		c := cluster.Join(in.Config, in.State)
 		var got []string
 		for _, f := range verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(in.Now, nil), Now: in.Now}).Flaws {
@@ -129,5 +141,13 @@ func TestAdviceForLostRowsKeepsTheCommitsBeforeTheLoss(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Errorf("with the block %q, the advice restores %q, want %q", block, got, want)
 		}
+	}
+}
+
+func TestTargetKeepsItsMicroseconds(t *testing.T) {
+	g, target := running(nil), ago(3*time.Hour).Add(1500*time.Microsecond)
+	g.Restore, g.Only = state.TimeArgument(target), []string{"volume.pg"}
+	if replay, _ := onlyReplay(planWithBlock(t, g)); !replay.Target.Equal(target) {
+		t.Errorf("the target is %s, want %s", replay.Target, target)
 	}
 }

@@ -28,11 +28,13 @@ func DecryptTableNamesForRestore(ctx context.Context, ws *workspace.Workspace, p
 }
 
 // DecryptTableNamesForAlarms decrypts the names of the tables that the alarms and changes of each block's newest backup refer
-// to, if this machine has the identity. made lists backups that are newer than st. It does nothing if st is nil.
+// to, if this machine has the identity, and looks for those losses in the stored WAL. made lists backups that are newer
+// than st. It does nothing if st is nil.
 func DecryptTableNamesForAlarms(ctx context.Context, ws *workspace.Workspace, st *state.State, made []state.Backup) {
 	if st == nil {
 		return
 	}
+	findLossesInWAL(ctx, ws, st, made)
 	for _, r := range st.Repositories {
 		isWanted := map[string]bool{}                      // by the backup's ID
 		hasNewer := map[string]bool{}                      // by the block's name

@@ -58,7 +58,7 @@ func (r Request) WithReviewedBackupChoice(reviewed review.Effects) Request {
 	if _, isTime := state.ParseBackupCutoffTime(r.Restore, time.Time{}); isTime && reviewed.Backup != "" {
 		r.Restore = reviewed.Backup // a value such as 12h names another backup by now
 		if !reviewed.ReplayTarget.IsZero() {
-			r.Restore = words.Second(reviewed.ReplayTarget.UTC())
+			r.Restore = reviewed.ReplayTarget.UTC().Format("2006-01-02 15:04:05.999999 UTC")
 		}
 	}
 	return r

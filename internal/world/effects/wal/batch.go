@@ -25,6 +25,7 @@ const chunkBytes = 1 << 20
 // storeBatch streams the segments of r.last.Batch into the repository, and commits the batch.
 func (r *run) storeBatch(ctx context.Context) error {
 	m := &r.last
+	awaitSummary := r.startSummary()
 	archive, out := io.Pipe()
 	written := make(chan error, 1)
 	go func() {
@@ -40,6 +41,7 @@ func (r *run) storeBatch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	m.Summary = awaitSummary(ctx)
 	if m.Archive = &stored; r.server.RecordRun != nil {
 		r.record(&m.Stream)
 	}

@@ -198,6 +198,7 @@ func (r *run) recordIdleTime(ctx context.Context, now time.Time) error {
 	if now.After(r.last.Batch.Until) {
 		end := r.last.Batch.End
 		r.last.Batch, r.last.Archive, r.last.UsedBytes = state.WALBatch{Start: end, End: end, Until: now}, nil, 0
+		r.last.Summary = carriedOver(r.last.Summary)
 		if err := r.to.repo.WAL().Commit(ctx, r.last); err != nil {
 			return err
 		}
