@@ -224,7 +224,7 @@ func (l Lineage) replaces(later, earlier string) bool {
 	if !elsewhere && slices.Contains(l.Predecessors(later), earlier) {
 		margin = MaxOperatorClockSkew // this looks like an ordinary recovery, so a short overlap is due to a wrong clock
 	}
-	wentOn := l[earlier].LastBackupAt.After(EpochStart(later).Add(margin)) || l.storedBeside(earlier, later)
+	wentOn := l[earlier].LastBackupAt.After(EpochStart(later).Add(margin)) || l.storedWALBeside(earlier, later)
 	return !wentOn || l.IsHostlessAndOutlivedBy(earlier, later)
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // A trial is a recovery on other hosts while the original swarm keeps running. Its hosts begin histories of their own, so
-// Continuity does not see it. Each of the two swarms leaves the other alone.
+// Continuity does not see it. If the managers' addresses differ, each of the two swarms leaves the other alone.
 
 // RanOnOtherHosts reports whether no observed host is in an epoch, and its backups show only managers at addresses that
 // isHere rejects.
@@ -67,13 +67,11 @@ func lastWALOf(machines []string, repositories []*state.Repository) (last time.T
 	return last
 }
 
-// storedBeside reports whether the machines of an earlier epoch still stored backups or WAL after a later one on other
-// machines had made its first backup. Their addresses don't matter, since an isolated network can have the same.
-func (l Lineage) storedBeside(earlier, later string) bool {
+// storedWALBeside reports whether the databases of an earlier epoch still ran after a later one on other machines had made
+// its first backup. Their addresses don't matter, since an isolated network can have the same.
+func (l Lineage) storedWALBeside(earlier, later string) bool {
 	a, b := l[earlier], l[later]
-	isMark := func(machine string) bool { return machine != "" } // A node that was down has no mark.
-	areKnown := slices.ContainsFunc(a.machines, isMark) && len(b.machines) > 0 && !slices.Contains(b.machines, "")
+	areKnown := len(b.machines) > 0 && !slices.Contains(b.machines, "") // A node that was down has no mark.
 	ranApart := areKnown && !slices.ContainsFunc(a.machines, func(m string) bool { return slices.Contains(b.machines, m) })
-	since := b.firstBackupAt.Add(MaxClockSkew)
-	return ranApart && (a.lastWALAt.After(since) || a.LastBackupAt.After(since))
+	return ranApart && a.lastWALAt.After(b.firstBackupAt.Add(MaxClockSkew))
 }

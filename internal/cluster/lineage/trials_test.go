@@ -40,29 +40,36 @@ func latestIn(r *state.Repository) Choice {
 	return selector.SelectLatest(func(*state.Backup) bool { return true })
 }
 
-func TestMachinesThatStoreAfterATrialMakeLatestAmbiguous(t *testing.T) {
+func TestWALAfterATrialMakesLatestAmbiguous(t *testing.T) {
 	for name, c := range map[string]struct {
-		newWorker            string
-		lastBackup, walUntil int
-		isAmbiguous          bool
+		newWorker   string
+		walUntil    int
+		isAmbiguous bool
 	}{
-		"a trial, and WAL since":        {"w2", 3, 15, true},
-		"a trial, and a backup since":   {"w2", 15, 11, true},
-		"a recovery":                    {"w2", 3, 11, false},
-		"a recovery that keeps a node":  {"w1", 3, 15, false},
-		"a recovery while that is down": {"", 3, 15, false},
+		"a trial":                       {"w2", 15, true},
+		"a recovery":                    {"w2", 11, false},
+		"a recovery that keeps a node":  {"w1", 15, false},
+		"a recovery while that is down": {"", 15, false},
 	} {
 		for _, newAddress := range []string{"10.9.9.9", "10.0.0.1"} {
 			choice := latestIn(&state.Repository{
 				Backups: []state.Backup{
 					madeOnMachines("new", 13, "20260310T120000Z-aaaaaa", newAddress, "m2", c.newWorker),
-					madeOnMachines("old", c.lastBackup, "", "10.0.0.1", "m1", "w1")},
+					madeOnMachines("old", 3, "", "10.0.0.1", "m1", "w1")},
 				WAL: []state.WALStream{{Machines: []string{"w1"}, Batches: []state.WALBatch{{Until: atHour(c.walUntil)}}}},
 			})
 			if choice.IsAmbiguous() != c.isAmbiguous {
 				t.Errorf("after %s on %s the choice is %+v", name, newAddress, choice)
 			}
 		}
+	}
+}
+
+func TestAWrongClockBeforeARecoveryIsNoSecondBranch(t *testing.T) {
+	choice := latestIn(&state.Repository{Backups: []state.Backup{
+		madeOnMachines("new", 13, "20260310T120000Z-aaaaaa", "10.0.0.1", "m2"), madeOnMachines("old", 15, "", "10.0.0.1", "m1")}})
+	if choice.Latest == nil || choice.Latest.Backup.ID != "new" {
+		t.Errorf("the choice is %+v", choice)
 	}
 }
 
