@@ -39,6 +39,7 @@ func (p *Planner) AddStopAndUndoSteps(r data.Restore, addStopSteps func()) {
 			Remedy: "Replaced data is still moved aside. To list it afterwards: requeen status -all"})
 	}
 	if u == nil {
+		p.warnOfUnfinishedSwarmRestore(r, "its undo is the only backup of the state before it")
 		addStopSteps()
 		return
 	}
@@ -73,19 +74,20 @@ func (p *Planner) AddStopAndUndoSteps(r data.Restore, addStopSteps func()) {
 	}
 	p.warnOfUnsavedParts(u, fmt.Sprintf("backup %q can't read", n.Block.Name))
 	p.warnOfEarlyDumps(lists.Map(lists.Filter(n.Sources, needsServices), (*cluster.Source).ID))
-	if r.Purpose == data.PurposeSwarmUndo {
-		p.warnOfUnfinishedSwarmRestore(r)
-	}
+	p.warnOfUnfinishedSwarmRestore(r, "the undo returns to a half-restored state")
 }
 
-// warnOfUnfinishedSwarmRestore names the undo of an unfinished restore of the swarm, since the new undo has half-restored data.
-func (p *Planner) warnOfUnfinishedSwarmRestore(r data.Restore) {
+// warnOfUnfinishedSwarmRestore names the undo of an unfinished restore of the swarm that r replaces.
+func (p *Planner) warnOfUnfinishedSwarmRestore(r data.Restore, consequence string) {
+	if r.Purpose != data.PurposeSwarmUndo || p.Cluster.Observed.Swarm == nil {
+		return
+	}
 	epoch := p.Cluster.Observed.Swarm.Epoch
 	isUnfinished := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
 		func(pending *cluster.PendingRestore) bool { return pending.ID == epoch })
 	if b := state.NewestUndo(p.Cluster.Observed.Repositories, epoch); isUnfinished && b != nil && b.ID != r.From.Backup.ID {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
-			Text:   "An earlier restore of the swarm is unfinished, so the undo returns to a half-restored state.",
+			Text:   "An earlier restore of the swarm is unfinished, so " + consequence + ".",
 			Remedy: "To return to the state before that restore afterwards: " + cmdline.PlanRestore(b.ID).String()})
 	}
 }
@@ -212,7 +214,7 @@ func (p *Planner) undoOfInterruptedRestore(r data.Restore) (stored *state.Backup
 
 // mayBeInUse reports whether a service or a standalone container may have been writing to the data that r replaces.
 func mayBeInUse(r data.Restore) bool {
-	return len(r.StoppedServices()) > 0 ||
+	return len(r.StoppedServices()) > 0 || r.StopsContainers ||
 		slices.ContainsFunc(r.ReplacedSources(), func(d data.RestoredSource) bool { return len(d.BackupRecord.Containers) > 0 })
 }
 

@@ -164,6 +164,8 @@ type Restore struct {
 	Containers           []Container
 	Objects              *SwarmObjectSteps // Objects is nil if no service, secret, config or network is requested.
 	ReplacesExistingData bool              // ReplacesExistingData is set if existing data is moved aside instead of being kept.
+	// StopsContainers is set for the undo of a swarm's restore, if standalone containers use the replaced data now.
+	StopsContainers bool
 	// WaitsForNoService is set if the backups hold only the swarm's state, so that the run waits for no service.
 	WaitsForNoService bool
 	ImagesUnreadable  bool // ImagesUnreadable is set if the backup's images and container definitions can't be read.

@@ -32,6 +32,7 @@ func (p *Planner) AddUndoOfSwarmRestore(c *lineage.Candidate) {
 			r.Sources[i].Destination.Quiesce = p.runningUsersOf(d)
 		}
 	}
+	r.StopsContainers = len(p.containersToStop(r)) > 0
 	p.AddStopAndUndoSteps(r, func() {
 		if p.Plan.Undo != nil {
 			p.addStepsStoppingOldSwarm(r)
