@@ -7,14 +7,17 @@ import (
 )
 
 // reportForks reports the hosts that went back to a snapshot, or have a twin, unless the plan restores all their data. A
-// backup that is asked for may accept their state, so its plan only warns. So does that of a recovery.
+// backup that is asked for may accept their state, so its plan only warns.
 func (p *planner) reportForks() {
 	for _, fork := range p.Cluster.Forks(p.In.Now) {
 		if fork = fork.WithoutSources(p.restoresWholeSource); len(fork.Sources) == 0 {
 			continue
 		}
 		u := fork.Unmet(p.Cluster, p.In.Advisor)
-		if p.In.Backup || p.Plan.Recovery != nil {
+		if p.Plan.Recovery != nil { // The restore of the newer data can't be planned yet.
+			u.Remedy = "Once the swarm is recovered, restore the newer data or accept this state, as status says: requeen status"
+		}
+		if p.In.Backup {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: u.Remedy})
 		} else {
 			p.AddUnmetGoal(u)
@@ -23,7 +26,5 @@ func (p *planner) reportForks() {
 }
 
 func (p *planner) restoresWholeSource(id string) bool {
-	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
-		return s.Kind == document.RestoreVolume && s.DataRestore.Kind+"."+s.DataRestore.Name == id
-	})
+	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.RestoresWhole(id) })
 }

@@ -30,7 +30,7 @@ func (bh *BackupHistory) ForkOf(s *Source, now time.Time) *state.Fork {
 
 // Forks returns the hosts that went back to a snapshot, or have a twin.
 func (c *Cluster) Forks(now time.Time) (forks []HostFork) {
-	for _, s := range c.Sources.All {
+	for _, s := range slices.Concat(c.Sources.All, c.sourcesOfLostSwarm()) {
 		fork := c.History.ForkOf(s, now)
 		if fork == nil {
 			continue
@@ -47,6 +47,26 @@ func (c *Cluster) Forks(now time.Time) (forks []HostFork) {
 		}
 	}
 	return forks
+}
+
+// sourcesOfLostSwarm returns the sources of the newest backups that can't be discovered, because no swarm answers.
+func (c *Cluster) sourcesOfLostSwarm() (sources []*Source) {
+	if c.Observed.Swarm != nil {
+		return nil
+	}
+	isListed := map[string]bool{}
+	for _, s := range c.Sources.All {
+		isListed[s.ID()] = true
+	}
+	for _, block := range c.Declared.Backups {
+		for _, d := range cmp.Or(c.History.newestOfBlock(block.Name), &state.Backup{}).Data {
+			if d.Run != nil && d.Dump == nil && !d.IsLeftBehind && !isListed[d.ID()] {
+				isListed[d.ID()] = true
+				sources = append(sources, &Source{Kind: d.Kind, Name: d.Name, Block: block.Name, Node: d.Node, Durability: d.Durability})
+			}
+		}
+	}
+	return sources
 }
 
 // newerForkOfFiles returns the fork of a dumped database's files, unless the dump has newer data. Their restore ends both.
@@ -80,13 +100,15 @@ func (s *Source) hasFilesOf(database string) bool {
 	return s.Dump == nil && slices.ContainsFunc(s.Databases, func(db state.Database) bool { return db.Name == database })
 }
 
-// WithoutSources returns what is left of the fork after a restore of some sources. A database is restored by either its
-// files or its dump.
+// WithoutSources returns what is left of the fork after a restore of some sources. A database is restored by its files, or
+// by a dump in the same backups.
 func (f HostFork) WithoutSources(isRestored func(id string) bool) HostFork {
 	restored := lists.Filter(f.Sources, func(s *Source) bool { return isRestored(s.ID()) })
 	isDumpOf := func(dump, files *Source) bool { return dump.Dump != nil && files.hasFilesOf(dump.Dump.Service) }
 	f.Sources = lists.Filter(f.Sources, func(s *Source) bool {
-		return !slices.ContainsFunc(restored, func(r *Source) bool { return r == s || isDumpOf(r, s) || isDumpOf(s, r) })
+		return !slices.ContainsFunc(restored, func(r *Source) bool {
+			return r == s || isDumpOf(s, r) || isDumpOf(r, s) && r.Block == s.Block
+		})
 	})
 	return f
 }

@@ -37,6 +37,12 @@ func (s Step) OfRecovery() bool { return s.Recovery != "" }
 // RestoresData reports whether the step belongs to a restore of application data.
 func (s Step) RestoresData() bool { return s.DataRestore != nil }
 
+// RestoresWhole reports whether the step gives a source the backup's data, instead of keeping what may be there.
+func (s Step) RestoresWhole(sourceID string) bool {
+	d := s.DataRestore
+	return s.Kind == RestoreVolume && d.Kind+"."+d.Name == sourceID && (d.Replace || d.Gone)
+}
+
 // RestoresSource reports whether the step restores a volume, directory, dump or image.
 func (s Step) RestoresSource() bool { return s.Kind == RestoreVolume || s.Kind == LoadImage }
 

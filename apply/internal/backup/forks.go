@@ -19,7 +19,7 @@ func (t *managerBackupTask) markForks(list []ports.StoredData) {
 	for i := range list {
 		d := &list[i].Data
 		isRestored := slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool {
-			return s.ID < t.Step.ID && s.Kind == document.RestoreVolume && s.DataRestore.Kind+"."+s.DataRestore.Name == d.ID()
+			return s.ID < t.Step.ID && s.RestoresWhole(d.ID())
 		})
 		fork := cmp.Or(planned[d.ID()].Fork, continuity.ForkOf(d.Node, d.ID()))
 		if !d.IsOnHostDisk() {
