@@ -33,10 +33,10 @@ func rowsIn(dir *inode) []string {
 
 // countRows returns the output of the function count.
 func countRows(dir *inode) string {
-	text := fmt.Sprintf("rows %d 0 app.public.orders\n", len(rowsIn(dir)))
+	text := fmt.Sprintf("rows %d 0 app.orders\n", len(rowsIn(dir)))
 	for _, name := range dir.fileNames() {
 		if rows, isTable := strings.CutPrefix(name, simulator.TablePrefix); isTable {
-			text += "rows " + rows + " 0 app.public.records\n"
+			text += "rows " + rows + " 0 app.records\n"
 		}
 	}
 	return text + "end\n"
@@ -156,6 +156,10 @@ func (c *Cluster) execute(o *container, command []string) (stdout, stderr string
 		return wal.answer(strings.Join(args, "\n"), o.started), "", 0
 	case "wal_files":
 		return wal.read(args[1:])
+	case "wal_records":
+		return wal.printRecords(args[1], args[2]), "", 0
+	case "wal_catalog":
+		return wal.printCatalog(), "", 0
 	}
 	return "", "not found\n", 127
 }
