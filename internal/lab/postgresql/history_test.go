@@ -217,3 +217,21 @@ func TestHistoryAcrossTimelinesAndFailures(t *testing.T) {
 		}
 	}, 13, 18)
 }
+
+// TestHistoryOfBacklog has one run store two batches, with a transaction and a record that lie in both.
+func TestHistoryOfBacklog(t *testing.T) {
+	forVersions(t, func(m *machine) {
+		m.initdbFlags = []string{"--wal-segsize=16"}
+		s := m.newWALServer("max_slot_wal_keep_size = 4GB", "min_wal_size = 64MB", "max_wal_size = 4GB")
+		s.query(tableWithRows("orders", 500))
+		s.store()
+		since := walhistory.Query{Since: s.nextSecond()}
+		s.query("delete from orders where n > 200; " +
+			"select count(pg_logical_emit_message(false, '', repeat('x', 3000000))) from generate_series(1, 380); delete from orders")
+		s.store()
+		if len(s.storedFiles("*-partial.json")) != 1 {
+			t.Errorf("the run has stored %q", s.storedFiles("*.json"))
+		}
+		s.expectHistory(since, "postgres: deleted 500 rows of orders")
+	}, 13, 18)
+}

@@ -39,8 +39,12 @@ func findLossesInWAL(ctx context.Context, ws *workspace.Workspace, st *state.Sta
 
 func findLoss(ctx context.Context, ws *workspace.Workspace, lost verdict.LostRows) *state.WALLoss {
 	var repositories []*repository.Repository
-	for _, name := range cluster.WALRepositories(ws.Config(), lost.Database) {
-		if repo, err := ws.OpenRepository(ctx, *ws.Config().Repository(name)); err == nil {
+	names := cluster.WALRepositories(ws.Config(), lost.Database)
+	for _, declared := range ws.Config().Repositories {
+		if !slices.Contains(names, declared.Name) {
+			continue
+		}
+		if repo, err := ws.OpenRepository(ctx, declared); err == nil {
 			repositories = append(repositories, repo)
 		}
 	}
