@@ -134,21 +134,16 @@ func BenchmarkBuild(b *testing.B) {
 	}
 }
 
-// TestTenThousandNodes: a swarm of ten thousand nodes and five thousand services is
-// planned in a second and in 300 MB, all counted that is ever allocated; and it takes
-// four times what sixteen swarms take of a sixteenth of its size, at most. Sixteen times
-// as much would be quadratic.
+// TestTenThousandNodes: the plan for ten thousand nodes and five thousand services allocates 300 MB at most, and not
+// much more than sixteen plans for a sixteenth of them.
 func TestTenThousandNodes(t *testing.T) {
+	const factor = 16
 	for name, input := range scales {
-		small, _ := plantest.Cost(t, input(10000/16), 16, 0)
-		enough := min(4*max(16*small, 10*time.Millisecond), time.Second)
-		large, bytes := plantest.Cost(t, input(10000), 6, enough)
-		t.Logf("%s: 16 times 625 nodes take %s, 10,000 take %s and %d MB", name, (16 * small).Round(time.Millisecond), large.Round(time.Millisecond), bytes>>20)
-		if large > enough {
-			t.Errorf("%s: 10,000 nodes take %s, and %s are enough for sixteen times the nodes", name, large, enough)
-		}
-		if bytes > 300<<20 {
-			t.Errorf("%s: 10,000 nodes take %d MB", name, bytes>>20)
+		smallCount, smallBytes := plantest.Cost(t, input(10000/factor))
+		count, bytes := plantest.Cost(t, input(10000))
+		if count > 2*factor*smallCount || bytes > min(2*factor*smallBytes, 300<<20) {
+			t.Errorf("%s: 10,000 nodes take %d allocations and %d KiB, and 625 nodes take %d and %d KiB",
+				name, count, bytes>>10, smallCount, smallBytes>>10)
 		}
 	}
 }

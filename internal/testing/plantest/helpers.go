@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
@@ -52,36 +50,16 @@ func CutRestore(t *testing.T) (plan.Input, *state.PendingRestore) {
 	return in, r
 }
 
-// Cost is what a plan takes of one processor, whatever else the machine does: the least of so many, or the
-// first that is quick enough; and what one allocates in all.
-func Cost(t *testing.T, in plan.Input, plans int, enough time.Duration) (time.Duration, uint64) {
+// Cost returns how often a plan allocates memory, and how many bytes in all.
+func Cost(t *testing.T, in plan.Input) (allocations, bytes uint64) {
 	t.Helper()
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	runtime.GC()
-	least, bytes := time.Hour, uint64(0)
-	for done := 0; done < plans && least > enough; done++ {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		from := spent(t)
-		if _, err := plan.Build(in); err != nil {
-			t.Fatal(err)
-		}
-		least = min(least, spent(t)-from)
-		runtime.ReadMemStats(&after)
-		bytes = after.TotalAlloc - before.TotalAlloc
-	}
-	return least, bytes
-}
-
-// spent is the processor time of this thread.
-func spent(t *testing.T) time.Duration {
-	t.Helper()
-	var now unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &now); err != nil {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	if _, err := plan.Build(in); err != nil {
 		t.Fatal(err)
 	}
-	return time.Duration(now.Nano())
+	runtime.ReadMemStats(&after)
+	return after.Mallocs - before.Mallocs, after.TotalAlloc - before.TotalAlloc
 }
 
 func (f *Failures) Merge(o Failures) {

@@ -286,7 +286,7 @@ func TestLatestOfManyBackups(t *testing.T) {
 			list[i] = plantest.BackedUp(time.Duration(i+1)*time.Hour, "")
 		}
 		plantest.Keep(st, list...)
-		_, bytes := plantest.Cost(t, plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt, Restore: "latest"}, 1, 0)
+		_, bytes := plantest.Cost(t, plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt, Restore: "latest"})
 		return bytes
 	}
 	if few, many := takes(200), takes(2000); many > 25*few {

@@ -69,7 +69,9 @@ func (s *swarm) reconcile(tx store.Tx) error {
 			continue
 		}
 		s.register(tx, n, m)
-		s.biasScheduler(m)
+		if !s.cluster.PlacesAtRandom {
+			s.biasScheduler(m)
+		}
 		m.runTasks(tx, n, lists.Filter(tasks, func(t *api.Task) bool { return t.NodeID == n.ID }))
 	}
 	return nil

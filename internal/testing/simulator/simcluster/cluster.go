@@ -27,6 +27,8 @@ type Cluster struct {
 	// BeforeStop, if set, is called when a task's container is stopped gracefully. It returns the name of a last file
 	// that the task writes, or "". It must not call the cluster.
 	BeforeStop func(simulator.Task) string
+	// PlacesAtRandom leaves ties among nodes to the scheduler. Repeatable placement is too costly for hundreds of hosts.
+	PlacesAtRandom bool
 
 	// mu guards everything. Nobody sleeps or calls back into requeen while holding it.
 	mu         sync.Mutex
@@ -86,7 +88,9 @@ func (c *Cluster) host(nameOrAddress string) *machine {
 // AddHost boots a host that is in no swarm, and returns its address.
 func (c *Cluster) AddHost(name string) string {
 	defer c.lock()()
-	m := c.newMachine(name, fmt.Sprintf("192.0.2.%d", 11+len(c.hosts))) // only a name: nothing dials it
+	const hostsPerNetwork = 240
+	network := []string{"192.0.2", "198.51.100"}[len(c.hosts)/hostsPerNetwork]
+	m := c.newMachine(name, fmt.Sprintf("%s.%d", network, 11+len(c.hosts)%hostsPerNetwork)) // only a name: nothing dials it
 	c.hosts = append(c.hosts, m)
 	return m.address
 }

@@ -35,6 +35,16 @@ func (c *Cluster) LoseWAL(t simulator.Task) {
 	w.recycle()
 }
 
+// SkipWAL moves a server on by some segments, as if it had written and recycled them.
+func (c *Cluster) SkipWAL(t simulator.Task, segments int) {
+	defer c.lock()()
+	w := writeAheadLog{c.host(t.Host).container(t.ID).data()}
+	later := w.current()
+	later.start += uint64(segments) * segmentBytes
+	w.dir.write(later.path(), padded(later.pageHeader()))
+	w.recycle()
+}
+
 var advancePattern = regexp.MustCompile(`pg_replication_slot_advance.*'(\w+/\w+)'`)
 
 // answer returns the output of the statements of a database.WALClient, which it recognises by a function that they call.
