@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,8 +70,6 @@ type StoredStream struct {
 
 const walManifestSuffix, partialBatchWord = ".json", "partial"
 
-var batchNamePattern = regexp.MustCompile(`^([0-9A-F]{16})-([0-9A-F]{16})-([0-9]{8}T[0-9]{6}Z|` + partialBatchWord + `)(\..*)$`)
-
 func batchName(b state.WALBatch) string {
 	until := partialBatchWord
 	if !b.Until.IsZero() {
@@ -83,14 +80,23 @@ func batchName(b state.WALBatch) string {
 
 // parseBatchName returns the batch that a file belongs to, and the rest of the file's name.
 func parseBatchName(name string) (b state.WALBatch, suffix string, isBatch bool) {
-	parts := batchNamePattern.FindStringSubmatch(name)
-	if parts == nil {
+	startText, rest, _ := strings.Cut(name, "-")
+	endText, rest, _ := strings.Cut(rest, "-")
+	untilText, _, hasSuffix := strings.Cut(rest, ".")
+	start, isStart := parsePosition(startText)
+	end, isEnd := parsePosition(endText)
+	until, err := time.Parse(state.IDTime, untilText)
+	isTime := err == nil && len(untilText) == len(state.IDTime)
+	if !isStart || !isEnd || !hasSuffix || !isTime && untilText != partialBatchWord {
 		return b, "", false
 	}
-	start, _ := strconv.ParseUint(parts[1], 16, 64)
-	end, _ := strconv.ParseUint(parts[2], 16, 64)
-	until, _ := time.Parse(state.IDTime, parts[3]) // a partial batch has no time
-	return state.WALBatch{Start: state.LSN(start), End: state.LSN(end), Until: until}, parts[4], start <= end
+	return state.WALBatch{Start: start, End: end, Until: until}, rest[len(untilText):], start <= end
+}
+
+// parsePosition parses the 16 hexadecimal digits of a position in a batch's name.
+func parsePosition(text string) (_ state.LSN, isValid bool) {
+	position, err := strconv.ParseUint(text, 16, 64)
+	return state.LSN(position), err == nil && len(text) == 16 && text == strings.ToUpper(text)
 }
 
 func (w WALArchive) prefix() string { return w.repo.cluster + layout.WALDirSuffix + "/" }
@@ -126,7 +132,7 @@ func (r *Repository) WALStreams(ctx context.Context) ([]state.WALStream, error) 
 }
 
 func (w WALArchive) readStreams(ctx context.Context, database string) (streams []StoredStream, _ error) {
-	byStream, err := w.objectsByStream(ctx, database)
+	byStream, err := w.objectsByStream(ctx, database, store.ListKeys)
 	if err != nil {
 		return nil, err
 	}
@@ -166,26 +172,37 @@ func (w WALArchive) withInvalidBatches(valid, invalid []state.WALBatch) []state.
 }
 
 // objectsByStream lists the files of each stream's directory, by DATABASE/STREAM.
-func (w WALArchive) objectsByStream(ctx context.Context, database string) (map[string][]store.Object, error) {
+func (w WALArchive) objectsByStream(
+	ctx context.Context, database string, list store.Lister,
+) (map[string][]store.Object, error) {
 	prefix := w.prefix()
 	if database != "" {
 		prefix += database + "/"
 	}
 	store.InvalidateCache(w.repo.store, prefix)
-	objects, err := w.repo.store.List(ctx, prefix)
+	objects, err := list(ctx, w.repo.store, prefix)
 	byStream := map[string][]store.Object{}
-	for _, o := range objects {
-		dir := path.Dir(strings.TrimPrefix(o.Key, w.prefix()))
-		if strings.Count(dir, "/") == 1 && layout.IsBackupID(path.Base(dir)) {
-			byStream[dir] = append(byStream[dir], o)
+	for len(objects) > 0 { // Each turn takes the next objects that share a directory.
+		parent, _ := path.Split(objects[0].Key)
+		count := slices.IndexFunc(objects, func(o store.Object) bool {
+			other, _ := path.Split(o.Key)
+			return other != parent
+		})
+		if count < 0 {
+			count = len(objects)
 		}
+		dir := path.Dir(strings.TrimPrefix(objects[0].Key, w.prefix()))
+		if strings.Count(dir, "/") == 1 && layout.IsBackupID(path.Base(dir)) {
+			byStream[dir] = append(byStream[dir], objects[:count]...)
+		}
+		objects = objects[count:]
 	}
 	return byStream, err
 }
 
 // committedBatches returns the batches that have a manifest, sorted by their end. One that lacks its archive is damaged.
 func committedBatches(objects []store.Object) (batches []state.WALBatch) {
-	hasArchive := map[state.WALBatch]bool{}
+	hasArchive := make(map[state.WALBatch]bool, len(objects)/2)
 	for _, o := range objects {
 		switch b, suffix, isBatch := parseBatchName(path.Base(o.Key)); {
 		case isBatch && suffix == walManifestSuffix:

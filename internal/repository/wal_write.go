@@ -118,7 +118,7 @@ const abandonedStreamAge = 24 * time.Hour
 func (w WALArchive) RemoveExpired(
 	ctx context.Context, database string, endByStream map[string]state.LSN,
 ) (removedBytes int64, isRetained bool, _ error) {
-	byStream, err := w.objectsByStream(ctx, database)
+	byStream, err := w.objectsByStream(ctx, database, store.ListObjects)
 	if err != nil {
 		return 0, false, w.failed("its stored WAL can't be listed", err)
 	}

@@ -52,12 +52,20 @@ func IsBesideCluster(name string) bool {
 	return strings.HasSuffix(name, ResticDirSuffix) || strings.HasSuffix(name, WALDirSuffix)
 }
 
-// validNamePattern matches valid cluster labels and object names. They are safe as a path element on every file system,
-// and need no escaping in a URL.
-var validNamePattern = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,127}$`)
+// HasOnlySafeCharacters reports whether a name consists of letters, digits, '.', '_' and '-'. They are safe in a path on
+// every file system, and need no escaping in a URL. It is called for each stored object, so it uses no regular expression.
+func HasOnlySafeCharacters(name string) bool {
+	for _, c := range []byte(name) {
+		isAlphanumeric := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
+		if !isAlphanumeric && c != '.' && c != '_' && c != '-' {
+			return false
+		}
+	}
+	return true
+}
 
 func checkName(kind, name string) error {
-	if !validNamePattern.MatchString(name) {
+	if name == "" || len(name) > 128 || name[0] == '.' || name[0] == '-' || !HasOnlySafeCharacters(name) {
 		return fmt.Errorf("%s %q can't be stored: only letters, digits, '.', '_' and '-' are allowed, "+
 			"at most 128, and no leading '.' or '-'", kind, name)
 	}

@@ -38,6 +38,33 @@ type RootLister interface {
 	ListRootNames(ctx context.Context) ([]string, error)
 }
 
+// KeyLister is implemented by stores that list keys faster than their sizes and times.
+type KeyLister interface {
+	// ListKeys is List, but may set only the objects' keys.
+	ListKeys(ctx context.Context, prefix string) ([]Object, error)
+}
+
+// A Lister is ListObjects or ListKeys.
+type Lister func(ctx context.Context, s Store, prefix string) ([]Object, error)
+
+// ListObjects calls s.List.
+func ListObjects(ctx context.Context, s Store, prefix string) ([]Object, error) {
+	return s.List(ctx, prefix)
+}
+
+// ListKeys is ListObjects for a caller that needs only the keys.
+func ListKeys(ctx context.Context, s Store, prefix string) ([]Object, error) {
+	lister, isFaster := As[KeyLister](s)
+	if !isFaster {
+		return s.List(ctx, prefix)
+	}
+	l, _ := withoutCacheAndRetries(s).(logged)
+	call := l.begin("list", prefix)
+	objects, err := lister.ListKeys(ctx, prefix)
+	call.End(err)
+	return objects, err
+}
+
 // UploadSweeper is implemented by stores in which interrupted multipart uploads take up space without being listed.
 type UploadSweeper interface {
 	// AbortAbandonedUploads aborts the unfinished uploads below prefix that isAbandoned selects, and returns their keys.

@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strings"
 	"sync"
@@ -170,11 +171,15 @@ func (s *fileStore) absent(key string) error {
 }
 
 func (s *fileStore) List(ctx context.Context, prefix string) ([]store.Object, error) {
+	return s.list(ctx, prefix, false)
+}
+
+func (s *fileStore) list(ctx context.Context, prefix string, onlyKeys bool) ([]store.Object, error) {
 	if _, err := s.look(); err != nil {
 		return nil, err
 	}
 	var found []store.Object
-	if err := s.walk(ctx, strings.TrimSuffix(prefix, "/"), &found); err != nil {
+	if err := s.walk(ctx, strings.TrimSuffix(prefix, "/"), onlyKeys, &found); err != nil {
 		return nil, err
 	}
 	sort.Slice(found, func(i, j int) bool { return found[i].Key < found[j].Key })
@@ -183,7 +188,7 @@ func (s *fileStore) List(ctx context.Context, prefix string) ([]store.Object, er
 
 // walk adds the files below a directory. What vanishes meanwhile was removed;
 // any other failure is the caller's to know.
-func (s *fileStore) walk(ctx context.Context, dir string, found *[]store.Object) error {
+func (s *fileStore) walk(ctx context.Context, dir string, onlyKeys bool, found *[]store.Object) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -194,15 +199,20 @@ func (s *fileStore) walk(ctx context.Context, dir string, found *[]store.Object)
 	if err != nil {
 		return err
 	}
+	*found = slices.Grow(*found, len(entries))
 	for _, e := range entries {
 		key := dir + "/" + e.Name()
+		if onlyKeys && e.Type().IsRegular() {
+			*found = append(*found, store.Object{Key: key})
+			continue
+		}
 		info, err := os.Stat(s.path(key))
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 		case err != nil:
 			return err
 		case info.IsDir():
-			if err := s.walk(ctx, key, found); err != nil && (ctx.Err() != nil || !foreign(key)) {
+			if err := s.walk(ctx, key, onlyKeys, found); err != nil && (ctx.Err() != nil || !foreign(key)) {
 				return err
 			}
 		default:

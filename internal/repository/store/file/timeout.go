@@ -48,6 +48,10 @@ func (s timeoutStore) List(ctx context.Context, prefix string) ([]store.Object, 
 	return wait.UnlessHung(ctx, func() ([]store.Object, error) { return s.fileStore.List(ctx, prefix) }, nil)
 }
 
+func (s timeoutStore) ListKeys(ctx context.Context, prefix string) ([]store.Object, error) {
+	return wait.UnlessHung(ctx, func() ([]store.Object, error) { return s.list(ctx, prefix, true) }, nil)
+}
+
 func (s timeoutStore) ListNames(ctx context.Context, prefix string) ([]string, error) {
 	return wait.UnlessHung(ctx, func() ([]string, error) { return s.fileStore.ListNames(ctx, prefix) }, nil)
 }
