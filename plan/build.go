@@ -15,7 +15,27 @@ import (
 // Build decides what to do. The same input gives the same plan, byte for byte.
 // An error says that the plan would break an invariant: a mistake of this
 // package, never of the operator's.
-func Build(in Input) (*document.Plan, error) {
+func Build(in Input) (*document.Plan, error) { return buildUpTo(wholePlan, in) }
+
+// Refusals returns the unmet goals of the plan that Build makes, if that has no steps and needs no decrypted backup. It
+// runs the same phases, but stops as soon as a restore of parts or files has its steps.
+func Refusals(in Input) []cluster.Unmet {
+	p, err := buildUpTo(acceptance, in)
+	if err != nil || len(p.Steps) > 0 || p.Opens != nil {
+		return nil
+	}
+	return p.Unmet
+}
+
+// extent says how much of a plan is needed.
+type extent int
+
+const (
+	wholePlan  extent = iota
+	acceptance        // only whether it has steps, and why not
+)
+
+func buildUpTo(needed extent, in Input) (*document.Plan, error) {
 	if in.Config == nil || in.State == nil {
 		return nil, errors.New("plan: a configuration and an observation are needed")
 	}
@@ -31,7 +51,7 @@ func Build(in Input) (*document.Plan, error) {
 	}
 	// If the forecast parts a service from its data, the plan is made again with restraints that prevent it.
 	for restraints := (shape.NodeChangePrecautions{}); ; {
-		p, err := build(in, restraints)
+		p, err := build(needed, in, restraints)
 		if err != nil {
 			return nil, fmt.Errorf("plan: %w", err)
 		}
@@ -69,15 +89,20 @@ func refused(in Input, goals ...cluster.Unmet) (*document.Plan, error) {
 
 // build makes one plan: it joins the configuration with the observation, chooses the kind of plan, adds its steps,
 // forecasts what they do to the applications, and checks them in a simulation.
-func build(in Input, restraints shape.NodeChangePrecautions) (*planner, error) {
+func build(needed extent, in Input, restraints shape.NodeChangePrecautions) (*planner, error) {
 	p := newPlanner(in, restraints)
 	kind := kindOf(p.Draft)
 	if kind == cutOver { // its steps stand for plans that are simulated when they are made
 		p.planCutOver()
 		return p, nil
 	}
+	// Nothing takes the steps of such a restore away again, unless it is for a copy.
+	p.stopsAtRestoreSteps = needed == acceptance && (kind == partsRestore || kind == filesRestore) && !in.Config.IsCopy()
 	if err := p.runPhases(p.phasesOf(kind)); err != nil {
 		return nil, err
+	}
+	if p.stopsAtRestoreSteps && len(p.Plan.Steps) > 0 {
+		return p, nil
 	}
 	if kind == ordinary || kind == partial {
 		var err error

@@ -146,14 +146,12 @@ func (d *Drift) Sure() bool { return len(d.Unseen) == 0 && d.Condition.Name != c
 
 // Quorum is how the managers stand now: those that the swarm counts, or where no
 // manager tells, those declared.
-func Quorum(cfg *schema.Config, st *state.State) document.Margin {
-	return simulation.Begin(cluster.Join(cfg, st)).Margin()
-}
+func Quorum(c *cluster.Cluster) document.Margin { return simulation.Begin(c).Margin() }
 
 // Leader is the manager that leads, as it is called in a plan; empty where none
 // or more than one does.
-func Leader(cfg *schema.Config, st *state.State) string {
-	if v := cluster.Join(cfg, st).Quorum.Leader(); v != nil {
+func Leader(c *cluster.Cluster) string {
+	if v := c.Quorum.Leader(); v != nil {
 		return v.Label()
 	}
 	return ""
@@ -192,8 +190,7 @@ type SourceFreshness struct {
 }
 
 // Freshnesses judges every backup block as Build does, sorted by name.
-func Freshnesses(cfg *schema.Config, st *state.State, now time.Time) []Freshness {
-	c := cluster.Join(cfg, st)
+func Freshnesses(c *cluster.Cluster, now time.Time) []Freshness {
 	var list []Freshness
 	for _, n := range c.DueBackups.Needs(now, nil) {
 		f := Freshness{Block: backup.BlockWithDiscoveredSources(c.Sources, n.Block), Goal: n.Goal().String(), About: n.Goal(), Looked: n.Repo != nil, Newest: n.Newest, Due: n.Due || n.Suspect != nil || len(n.Missing) > 0, Lacks: cluster.PlaceNames(n.Missing), Reason: n.Reason}

@@ -92,6 +92,7 @@ func (p *planner) planRestoreOrDiscardSteps(restore phase) bool {
 	before := len(p.Plan.Steps)
 	restore()
 	if len(p.Plan.Steps) > before {
+		p.skipRemainingPhases = p.skipRemainingPhases || p.stopsAtRestoreSteps
 		return true
 	}
 	p.Plan.Steps = p.Plan.Steps[:0]

@@ -39,6 +39,8 @@ type planner struct {
 	// refusalOfCopy is set if the cluster is a copy, and must not run the plan's steps.
 	refusalOfCopy       *cluster.Unmet
 	skipRemainingPhases bool // skipRemainingPhases is set to skip the remaining phases.
+	// stopsAtRestoreSteps is set if the plan is left unfinished once the requested restore has its steps.
+	stopsAtRestoreSteps bool
 }
 
 // newPlanner returns a planner with an empty draft for the configuration and observation in in.

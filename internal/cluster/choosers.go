@@ -42,5 +42,7 @@ func (bh *BackupHistory) Choose(q restorepoint.Query) restorepoint.Point {
 
 // ChooserAt returns the chooser among the swarm's backups, including partial ones, in all observed repositories.
 func (bh *BackupHistory) ChooserAt(now time.Time) restorepoint.Chooser {
-	return NewChooser(bh.Declared, bh.Observed, bh.LatestSelector(bh.ObservedRepositories(), now).AcceptingPartialBackups())
+	return bh.choosers.get(now, func() restorepoint.Chooser {
+		return NewChooser(bh.Declared, bh.Observed, bh.LatestSelector(bh.ObservedRepositories(), now).AcceptingPartialBackups())
+	})
 }

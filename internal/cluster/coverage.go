@@ -164,8 +164,8 @@ func (s Coverage) Copied(now time.Time) string {
 // forgotten.
 func HeldBy(b *state.Backup, forget []string) []string {
 	var list []string
-	for _, d := range b.Data {
-		if id := d.ID(); b.HoldsAny(id) && !slices.Contains(forget, id) {
+	for i := range b.Data {
+		if id := b.Data[i].ID(); b.HoldsAny(id) && !slices.Contains(forget, id) {
 			list = append(list, id)
 		}
 	}

@@ -40,8 +40,8 @@ func (dur *DurabilityRules) Of(id string) state.Durability {
 	if place.Volume == "" && place.Path == "" {
 		return state.Durable
 	}
-	block := lists.Find(declaredDataBlocks(dur.Declared), func(d schema.Data) bool {
-		return d.ID() == id || d.Volume == place.Volume && d.Path == place.Path
+	block := findDeclaredData(dur.Declared, func(d *schema.Data) bool {
+		return d.Kind == place.Kind && d.Name == place.Name || d.Volume == place.Volume && d.Path == place.Path
 	})
 	if block.Kind != "" {
 		place.Volume, place.Path = block.Volume, block.Path

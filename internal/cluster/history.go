@@ -22,6 +22,9 @@ type BackupHistory struct {
 	swarmID string
 	// newestSelector returns the selector of NewestBackup, which is built on first use.
 	newestSelector func() lineage.Selector
+	// choosers has the results of ChooserAt, and locations an index of each backup that BestCopy has searched.
+	choosers  memo[time.Time, restorepoint.Chooser]
+	locations memo[*state.Backup, locationIndex]
 }
 
 func newBackupHistory(cfg *schema.Config, st *state.State, swarmID string) *BackupHistory {
@@ -99,11 +102,11 @@ func (bh *BackupHistory) UsedRepositories() []*state.Repository {
 // backups have the swarm's earlier state.
 func (bh *BackupHistory) LatestSelector(repositories []*state.Repository, now time.Time) lineage.Selector {
 	live := bh.Observed.Swarm
-	isBefore := func(b state.Backup) bool {
+	isBefore := func(b *state.Backup) bool {
 		return b.Problem == nil && b.Kind == state.KindRegular && live.CreatedAt.After(b.TakenAt.Add(MaxSkew))
 	}
 	hasMadeBackups := live != nil && live.ID == bh.swarmID && !bh.Declared.IsCopy()
-	if !hasMadeBackups || slices.ContainsFunc(bh.ReadableManifestsOfSwarm(), isBefore) {
+	if !hasMadeBackups || bh.HasManifestOfSwarm(isBefore) {
 		live = nil
 	}
 	return lineage.NewSelector(LineageInput(bh.Declared, bh.swarmID, repositories, now), live)
@@ -116,12 +119,23 @@ func (bh *BackupHistory) ReadableManifestsOfSwarm() []state.Backup {
 	for _, r := range bh.Observed.Repositories {
 		list = slices.Grow(list, len(r.Backups))
 		for _, b := range r.Backups {
-			if b.SwarmID != "" && b.SwarmID == bh.swarmID && b.Cluster == bh.Declared.Cluster.Name {
+			if bh.isOfSwarm(&b) {
 				list = append(list, b)
 			}
 		}
 	}
 	return list
+}
+
+// HasManifestOfSwarm reports whether any of ReadableManifestsOfSwarm matches. It copies none of them.
+func (bh *BackupHistory) HasManifestOfSwarm(matches lineage.BackupPredicate) bool {
+	return slices.ContainsFunc(bh.Observed.Repositories, func(r state.Repository) bool {
+		return lists.FindPointer(r.Backups, func(b *state.Backup) bool { return bh.isOfSwarm(b) && matches(b) }) != nil
+	})
+}
+
+func (bh *BackupHistory) isOfSwarm(b *state.Backup) bool {
+	return b.SwarmID != "" && b.SwarmID == bh.swarmID && b.Cluster == bh.Declared.Cluster.Name
 }
 
 // NewestUsableBackup returns the newest usable backup in the swarm's history that has accepts, or nil.
@@ -142,13 +156,15 @@ func (bh *BackupHistory) NewestCopy(id string, counts func(*state.BackupData) bo
 func (bh *BackupHistory) BestCopy(id string, purpose restorepoint.Purpose, counts func(*state.BackupData) bool) *BackupCopy {
 	place := SourceFromID(id)
 	find := func(b *state.Backup) *state.BackupData {
-		return lists.FindPointer(b.Data, func(d *state.BackupData) bool {
-			if d.Kind != place.Kind || d.Missing {
-				return false
-			}
+		index := bh.locations.get(b, func() locationIndex { return newLocationIndex(bh.Declared, b) })
+		for _, at := range index.positionsAround(place) {
+			d := &b.Data[at]
 			isOmitted := slices.ContainsFunc(d.NestedPaths(), place.isWithin)
-			return place.isWithin(volumeOrPathOf(bh.Declared, d)) && !isOmitted && counts(d)
-		})
+			if d.Kind == place.Kind && !d.Missing && !isOmitted && counts(d) {
+				return d
+			}
+		}
+		return nil
 	}
 	if point := bh.Choose(restorepoint.Of(restorepoint.Source{CopyIn: find}, purpose)); point.Backup != nil {
 		return &BackupCopy{point.Backup, point.Copy}

@@ -132,10 +132,7 @@ func (dh *DataHomes) IsAcceptedSinceLastBackup(d *Source) bool {
 		return true
 	}
 	n := dh.membership.Node(d.Node)
-	return n != nil && !d.inventoryEntry.IsOutdatedCopyOnOtherNode && slices.ContainsFunc(dh.All(), func(h Home) bool {
-		if !h.IsAccepted {
-			return false
-		}
+	return n != nil && !d.inventoryEntry.IsOutdatedCopyOnOtherNode && slices.ContainsFunc(dh.accepted(), func(h Home) bool {
 		isHere := dh.membership.isOneOfHosts(n, h.Hosts)
 		if place := SourceFromID(h.ID); !isHere || !place.isWithin(d.Volume) && !place.isWithin(d.Path) {
 			return false

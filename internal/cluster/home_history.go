@@ -29,8 +29,18 @@ func volumeOrPathOf(cfg *schema.Config, d *state.BackupData) string {
 	if d.Found {
 		return state.UnescapeSourceNameWithoutNode(d.Name)
 	}
-	block := lists.Find(declaredDataBlocks(cfg), func(o schema.Data) bool { return o.ID() == d.ID() })
+	block := findDeclaredData(cfg, func(o *schema.Data) bool { return o.Name == d.Name && o.Kind == d.Kind })
 	return cmp.Or(block.Volume, block.Path, d.Location())
+}
+
+// findDeclaredData returns the first of declaredDataBlocks that matches, or the zero block.
+func findDeclaredData(cfg *schema.Config, matches func(*schema.Data) bool) schema.Data {
+	for i := range cfg.Backups {
+		if d := lists.FindPointer(cfg.Backups[i].Data, func(d *schema.Data) bool { return !d.Found && matches(d) }); d != nil {
+			return *d
+		}
+	}
+	return schema.Data{}
 }
 
 func declaredDataBlocks(cfg *schema.Config) (list []schema.Data) {

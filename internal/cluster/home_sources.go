@@ -29,8 +29,8 @@ func (dh *DataHomes) homesOfSource(d *Source) Homes {
 	}
 	id := d.Kind + "." + state.DiscoveredSourceName(cmp.Or(d.Volume, d.Path), "")
 	isRead := func(o state.HomeDirectory) bool { return dh.readsDirectory(d, id, o) }
-	return lists.Filter(dh.All(), func(h Home) bool {
-		return h.ID == id && dh.workloads.ServiceByName(h.Service) != nil && slices.ContainsFunc(h.Directories, isRead)
+	return lists.Filter(dh.OfSource(id), func(h Home) bool {
+		return dh.workloads.ServiceByName(h.Service) != nil && slices.ContainsFunc(h.Directories, isRead)
 	})
 }
 

@@ -26,8 +26,26 @@ type DataHomes struct {
 
 	// forecastRecoveryAt is the time of the recovery that will lead to a forecast swarm. It is zero otherwise.
 	forecastRecoveryAt time.Time
-	// cachedHomes caches the result of All. It is nil until the first call.
-	cachedHomes *Homes
+	// cachedHomes caches the result of index. It is nil until the first call.
+	cachedHomes *homeIndex
+}
+
+// homeIndex has all homes, and the subsets that are needed for each source.
+type homeIndex struct {
+	all, accepted Homes
+	bySourceID    map[string]Homes
+}
+
+func (dh *DataHomes) index() *homeIndex {
+	if dh.cachedHomes == nil {
+		index := &homeIndex{all: dh.resolveAll(), bySourceID: map[string]Homes{}}
+		index.accepted = lists.Filter(index.all, func(h Home) bool { return h.IsAccepted })
+		for _, h := range index.all {
+			index.bySourceID[h.ID] = append(index.bySourceID[h.ID], h)
+		}
+		dh.cachedHomes = index
+	}
+	return dh.cachedHomes
 }
 
 // Home is the data home of one volume or directory of a service: the record of which nodes hold its current data, and
@@ -70,12 +88,12 @@ func compareByServiceAndID(a, b Home) int {
 
 // All returns the data homes of all services. It updates the recorded homes with the restores and approvals since they
 // were written, and adds a first home for data that has none. It is empty unless the swarm answers.
-func (dh *DataHomes) All() Homes {
-	if dh.cachedHomes == nil {
-		dh.cachedHomes = new(dh.resolveAll())
-	}
-	return *dh.cachedHomes
-}
+func (dh *DataHomes) All() Homes { return dh.index().all }
+
+// OfSource returns the homes that a volume or directory has for each of its services.
+func (dh *DataHomes) OfSource(id string) Homes { return dh.index().bySourceID[id] }
+
+func (dh *DataHomes) accepted() Homes { return dh.index().accepted }
 
 func (dh *DataHomes) resolveAll() (all Homes) {
 	if !dh.quorum.IsSwarmUsable() {
@@ -164,8 +182,8 @@ func (f *homeFinder) areCopiesExcludedFromBackups(d serviceData, hosts []state.H
 // homeAndMisplacedHosts returns the homes of a volume or directory, and the other hosts on which its services have
 // tasks. It ignores removed services.
 func (dh *DataHomes) homeAndMisplacedHosts(id string) (homes, misplaced []state.HomeHost) {
-	for _, h := range dh.All() {
-		if h.ID == id && dh.workloads.ServiceByName(h.Service) != nil {
+	for _, h := range dh.OfSource(id) {
+		if dh.workloads.ServiceByName(h.Service) != nil {
 			homes, misplaced = lists.AppendIfAbsent(homes, h.Hosts...), lists.AppendIfAbsent(misplaced, h.MisplacedHosts...)
 		}
 	}
@@ -181,13 +199,10 @@ func (dh *DataHomes) OnlyMisplacedNode(id string) *Node {
 	}
 	isAtHome := func(h Home) bool {
 		isThere := func(t state.PlannedTask) bool { return t.NodeID != "" && t.NodeID == homes[0].NodeID && t.Running }
-		if h.ID != id {
-			return false
-		}
 		a := dh.workloads.ServiceByName(h.Service)
 		return a != nil && slices.ContainsFunc(a.Tasks, isThere)
 	}
-	if slices.ContainsFunc(dh.All(), isAtHome) {
+	if slices.ContainsFunc(dh.OfSource(id), isAtHome) {
 		return nil
 	}
 	return dh.membership.NodeOfHost(misplaced[0])

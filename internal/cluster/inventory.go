@@ -78,6 +78,13 @@ func (p Protection) IsUnprotected() bool { return p.BackupBlockName == "" && !p.
 // backup blocks.
 func (ss *Sources) Protections(needs []*Need) (list []Protection) {
 	inventory := ss.Inventory()
+	coverageByID := map[*Need]map[string]*Coverage{}
+	for _, n := range needs {
+		coverageByID[n] = map[string]*Coverage{}
+		for i, c := range slices.Backward(n.Coverage) { // the first one counts
+			coverageByID[n][c.ID()] = &n.Coverage[i]
+		}
+	}
 	for _, s := range inventory.Sources {
 		p := Protection{Source: s, IsExcludedOnPurpose: inventory.IsExcluded(s, nil)}
 		for _, n := range needs {
@@ -88,9 +95,8 @@ func (ss *Sources) Protections(needs []*Need) (list []Protection) {
 				continue
 			}
 			p.BackupBlockName, p.IDInBlock = n.Block.Name, id
-			if at := slices.IndexFunc(n.Coverage, func(o Coverage) bool { return o.ID() == id }); at >= 0 {
-				p.NewestBackup = n.Coverage[at].Newest
-				p.IsInBackup = p.IsInBackup || n.Coverage[at].Last != nil
+			if c := coverageByID[n][id]; c != nil {
+				p.NewestBackup, p.IsInBackup = c.Newest, p.IsInBackup || c.Last != nil
 			}
 		}
 		p.IsExcludedOnPurpose = p.IsExcludedOnPurpose && p.BackupBlockName == ""
@@ -115,7 +121,7 @@ func (ss *Sources) idInBlock(n *Need, s applications.Source) string {
 		return ""
 	}
 	for _, d := range n.Sources {
-		if d.inventoryEntry.DirectoryArchiveContains(s) {
+		if d.inventoryEntry.Kind == state.DataDirectory && d.inventoryEntry.DirectoryArchiveContains(s) {
 			return d.ID()
 		}
 	}

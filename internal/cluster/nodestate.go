@@ -58,10 +58,9 @@ func (s NodeState) Ready() bool {
 }
 
 // NodeStates gives the state of each declared node, sorted by name.
-func NodeStates(cfg *schema.Config, st *state.State) []NodeState {
-	c := Join(cfg, st)
-	list := make([]NodeState, 0, len(c.Membership.Nodes))
-	for _, n := range c.Membership.Nodes {
+func (ms *Membership) NodeStates() []NodeState {
+	list := make([]NodeState, 0, len(ms.Nodes))
+	for _, n := range ms.Nodes {
 		list = append(list, n.State)
 	}
 	return list

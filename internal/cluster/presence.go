@@ -74,12 +74,14 @@ func (loc *BackupDataLocator) CurrentLocationOf(b *state.Backup, held state.Back
 // currentSourcesOf returns the declared and the discovered source that correspond to a backed-up one. Either may be nil.
 func (loc *BackupDataLocator) currentSourcesOf(b *state.Backup, held state.BackupData) (declared, found *Source) {
 	var relabelled *Source
+	discoveredName := discoveredNameOf(held)
 	for _, s := range loc.sources.All {
 		hasSameLabel := !s.IsDiscovered && s.Name == held.Name
 		switch {
 		case s.Kind != held.Kind:
-		case s.IsDiscovered && s.Name == discoveredNameOf(held):
+		case s.IsDiscovered && s.Name == discoveredName:
 			found = s
+		case s.IsDiscovered:
 		case hasSameLabel && (declared == nil || s.Block == b.Backup):
 			declared = s
 		case s.IsDeclaredFor(held):

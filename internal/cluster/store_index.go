@@ -98,7 +98,8 @@ func (x *dataStoreIndex) addCacheVolume(v state.ServiceVolume) {
 }
 
 func (x *dataStoreIndex) addBackedUpSource(d *state.BackupData) {
-	if !d.Found || d.Image != nil {
+	isOrdinary := d.Durability == state.Durable && len(d.Databases) == 0 && len(d.Instances) == 0
+	if !d.Found || d.Image != nil || isOrdinary {
 		return
 	}
 	subject := state.UnescapeSourceNameWithoutNode(d.Name)

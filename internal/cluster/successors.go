@@ -113,15 +113,21 @@ func (loc *BackupDataLocator) nodeWithAllDataOf(b *state.Backup, nodeID string) 
 // hasOtherCopyForNode reports whether a backup has another copy of the same volume or directory that is in use and
 // belongs on the named node.
 func (loc *BackupDataLocator) hasOtherCopyForNode(b *state.Backup, held state.BackupData, node string) bool {
-	return slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
-		isCopy := o.Kind == held.Kind && o.Name != held.Name &&
-			state.UnescapeSourceNameWithoutNode(discoveredNameOf(o)) ==
-				state.UnescapeSourceNameWithoutNode(discoveredNameOf(held))
-		if !isCopy || o.Missing || loc.homes.IsOldCopyInBackup(b, o) {
+	locationOf := func(d *state.BackupData) string {
+		if d.Found {
+			return state.UnescapeSourceNameWithoutNode(d.Name)
+		}
+		return cmp.Or(d.Volume, d.Path)
+	}
+	location := locationOf(&held)
+	isOtherCopy := func(o *state.BackupData) bool {
+		isCopy := o.Kind == held.Kind && locationOf(o) == location && o.Name != held.Name
+		if !isCopy || o.Missing || loc.homes.IsOldCopyInBackup(b, *o) {
 			return false
 		}
 		return loc.membership.Successor(o.Node, o.NodeID) == loc.membership.Node(node)
-	})
+	}
+	return lists.FindPointer(b.Data, isOtherCopy) != nil
 }
 
 // wasRecordedAs reports whether a data home or a backup records the lost node with an ID under a name that n has or

@@ -43,7 +43,11 @@ func SnapshotFolderName(d state.BackupData) string {
 	return strings.TrimSuffix(state.DataArchive(d.Kind, d.Name), ".tar")
 }
 
-var isValidFolderName = regexp.MustCompile(`^[a-z]+-[A-Za-z0-9._-]+$`).MatchString
+func isValidFolderName(folder string) bool {
+	kind, name, _ := strings.Cut(folder, "-")
+	isKind := kind != "" && !strings.ContainsFunc(kind, func(c rune) bool { return c < 'a' || c > 'z' })
+	return isKind && name != "" && layout.HasOnlySafeCharacters(name)
+}
 
 // passwordTarEntryName is the name of the tar entry in which a backup stores the password of a restic repository.
 const passwordTarEntryName = "password"

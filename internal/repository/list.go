@@ -240,6 +240,7 @@ func (r *Repository) read(ctx context.Context, id string, there []store.Object, 
 	}
 	b.Pinned = r.pinOf(ctx, id, there)
 	b.Migrate()
+	b.IndexSources()
 	if forged != "" {
 		b.Problem = notSigned(forged)
 	}
@@ -285,8 +286,8 @@ func checkManifest(b state.Backup, id, cluster string) error {
 		}
 		seen[layout.NameWithoutSuffixes(o.Name)] = true
 	}
-	for _, d := range b.Data {
-		if d.Folder != "" && !isValidFolderName(d.Folder) {
+	for i := range b.Data {
+		if d := &b.Data[i]; d.Folder != "" && !isValidFolderName(d.Folder) {
 			return fmt.Errorf("it lists an invalid folder: %q", d.Folder)
 		}
 	}

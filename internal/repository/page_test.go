@@ -59,7 +59,7 @@ func TestPageTellsEveryKey(t *testing.T) {
 	for _, v := range []any{state.Backup{}, state.RaftReport{}, state.Member{}, state.Objects{}, state.StoredObject{}, state.Lock{}, state.Checks{}, state.Signature{}} {
 		typ := reflect.TypeOf(v)
 		for i := range typ.NumField() {
-			if key, _, _ := strings.Cut(typ.Field(i).Tag.Get("json"), ","); !told[key] {
+			if key, _, _ := strings.Cut(typ.Field(i).Tag.Get("json"), ","); key != "-" && !told[key] {
 				t.Errorf("%s does not tell %s's key %q", keysPage, typ.Name(), key)
 			}
 		}

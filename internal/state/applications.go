@@ -302,12 +302,13 @@ func (m DataMount) Directory() string {
 
 // IsPathWithin reports whether path equals dir or lies inside it. The path must be clean.
 func IsPathWithin(path, dir string) bool {
-	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
+	rest, hasPrefix := strings.CutPrefix(path, strings.TrimSuffix(dir, "/"))
+	return path == dir || hasPrefix && strings.HasPrefix(rest, "/")
 }
 
 // FindApplication returns the service with the given name, or nil if the list has none.
 func FindApplication(list []Application, name string) *Application {
-	return lists.FindPointer(list, func(a *Application) bool { return a.Name == name })
+	return lists.FindByName(list, name, func(a *Application) string { return a.Name })
 }
 
 var (

@@ -188,6 +188,8 @@ type Backup struct {
 	Undoes string `json:"undoes,omitempty"`
 	// Data is what it holds beside the swarm, in the order of the backup block.
 	Data []BackupData `json:"data,omitempty"`
+	// PositionByName is a hint for Source, which IndexSources sets. Data may be changed without it. No file has it.
+	PositionByName map[string]int `json:"-"`
 	// Containers are those outside the swarm.
 	Containers []BackupContainer `json:"containers,omitempty"`
 	// Excluded are the bind mounts that it leaves out on purpose.

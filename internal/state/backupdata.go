@@ -246,7 +246,11 @@ func (d BackupData) ServerNames() []string {
 // SourcesOfSameDatabase returns the ID of a copy, and those of the backup's copies that hold its databases in the other form:
 // as a dump if it has their files, and the other way round.
 func (b *Backup) SourcesOfSameDatabase(d *BackupData) []string {
-	isShared := func(server string) bool { return slices.Contains(d.ServerNames(), server) }
+	servers := d.ServerNames()
+	if len(servers) == 0 {
+		return []string{d.ID()}
+	}
+	isShared := func(server string) bool { return slices.Contains(servers, server) }
 	others := lists.Filter(b.Data, func(o BackupData) bool {
 		return (o.Dump == nil) != (d.Dump == nil) && slices.ContainsFunc(o.ServerNames(), isShared)
 	})
@@ -270,10 +274,28 @@ func (d BackupData) Empty() bool {
 	return !d.Missing && !d.File && d.Files == 1 && len(d.NestedPaths()) == 0
 }
 
+// maxUnindexedSources is the number of sources up to which a search takes no longer than a lookup in an index.
+const maxUnindexedSources = 16
+
+// IndexSources lets Source find the entries of a large backup without a search.
+func (b *Backup) IndexSources() {
+	if len(b.Data) <= maxUnindexedSources {
+		return
+	}
+	b.PositionByName = make(map[string]int, len(b.Data))
+	for i := len(b.Data) - 1; i >= 0; i-- { // the first entry with a name counts
+		b.PositionByName[b.Data[i].Name] = i
+	}
+}
+
 // Source finds what a backup says of a data source; nil where it does not name it.
 func (b *Backup) Source(id string) *BackupData {
 	kind, name, _ := strings.Cut(id, ".") // no kind has a dot
-	return lists.FindPointer(b.Data, func(d *BackupData) bool { return d.Name == name && d.Kind == kind })
+	matches := func(d *BackupData) bool { return d.Name == name && d.Kind == kind }
+	if at, isIndexed := b.PositionByName[name]; isIndexed && at < len(b.Data) && matches(&b.Data[at]) {
+		return &b.Data[at]
+	}
+	return lists.FindPointer(b.Data, matches)
 }
 
 // CopyOf returns the copy that a backup holds of a source of another backup, nil for none. A found source may
@@ -299,7 +321,10 @@ func (b *Backup) Holds(id string) bool {
 }
 
 // HoldsAny tells whether a backup holds anything of a data source.
-func (b *Backup) HoldsAny(id string) bool { return b.Holds(id) && !b.Source(id).Empty() }
+func (b *Backup) HoldsAny(id string) bool {
+	d := b.Source(id)
+	return d != nil && !d.Missing && !d.Empty()
+}
 
 // HoldsAsWell reports whether a backup's copy of a source can take the place of another backup's: it is good, or
 // neither was.
@@ -312,12 +337,11 @@ func (b *Backup) HoldsWhole(id string) bool { return b.HoldsAny(id) && b.Grade(i
 
 // HoldsPerNode reports whether a backup has live copies of a found source from several nodes.
 func (b *Backup) HoldsPerNode(d BackupData) bool {
-	for _, o := range b.Data {
-		if o.Found && !o.IsLeftBehind && o.Kind == d.Kind && o.Name != d.Name && UnescapeSourceNameWithoutNode(o.Name) == UnescapeSourceNameWithoutNode(d.Name) {
-			return d.Found
-		}
+	subject := UnescapeSourceNameWithoutNode(d.Name)
+	isOtherCopy := func(o *BackupData) bool {
+		return o.Found && !o.IsLeftBehind && o.Kind == d.Kind && UnescapeSourceNameWithoutNode(o.Name) == subject && o.Name != d.Name
 	}
-	return false
+	return d.Found && lists.FindPointer(b.Data, isOtherCopy) != nil
 }
 
 // IsLeftOver reports whether a source is a further copy of one that the backup holds under its plain name.

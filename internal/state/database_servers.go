@@ -21,7 +21,7 @@ func (d BackupData) Servers() []Database {
 // not they were running.
 func (b *Backup) ServerNames() []string {
 	names := slices.Clone(b.StoppedServers)
-	for _, d := range append(slices.Clip(b.Data), BackupData{Databases: b.Homeless}) {
+	add := func(d *BackupData) {
 		for _, db := range d.Servers() {
 			names = lists.AppendIfAbsent(names, db.Name)
 		}
@@ -29,6 +29,10 @@ func (b *Backup) ServerNames() []string {
 			names = lists.AppendIfAbsent(names, d.Dump.Service)
 		}
 	}
+	for i := range b.Data {
+		add(&b.Data[i])
+	}
+	add(&BackupData{Databases: b.Homeless})
 	return names
 }
 

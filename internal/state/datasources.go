@@ -114,7 +114,7 @@ func (h *Host) Volume(name string) *Volume {
 
 // Service finds a service among Services; nil where there is none of that name.
 func (s *Swarm) Service(name string) *ServiceScale {
-	return lists.FindPointer(s.Services, func(service *ServiceScale) bool { return service.Name == name })
+	return lists.FindByName(s.Services, name, func(service *ServiceScale) string { return service.Name })
 }
 
 // Program is a program of a host, with all that it needs to run.

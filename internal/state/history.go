@@ -2,6 +2,7 @@ package state
 
 import (
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/words"
@@ -42,10 +43,11 @@ func (h *HostHistory) Lacks(id string, run *StoringRun) bool {
 	if h == nil || run == nil || run.Lineage != h.Lineage {
 		return false
 	}
-	if at := slices.IndexFunc(h.Runs, func(r RememberedRun) bool { return r.ID == id }); at >= 0 {
-		return h.Runs[at].Serial < run.Serial
+	if len(h.Runs) >= MaxRememberedRuns && run.Serial < h.Runs[0].Serial {
+		return false
 	}
-	return len(h.Runs) < MaxRememberedRuns || run.Serial >= h.Runs[0].Serial
+	at := sort.Search(len(h.Runs), func(i int) bool { return h.Runs[i].Serial >= run.Serial })
+	return !slices.ContainsFunc(h.Runs[at:], func(r RememberedRun) bool { return r.ID == id })
 }
 
 // LastRunBefore returns the time of the last remembered run before a time, or the zero time.

@@ -21,6 +21,7 @@ import (
 // list of names are escaped as %XX.
 func DiscoveredSourceName(subject, suffix string) string {
 	var name strings.Builder
+	name.Grow(len(subject))
 	for _, b := range []byte(subject) {
 		if b <= ' ' || b >= 0x7f || strings.IndexByte(`%@,=*?[]\"'`, b) >= 0 {
 			fmt.Fprintf(&name, "%%%02X", b)
@@ -38,6 +39,9 @@ func DiscoveredSourceName(subject, suffix string) string {
 // reverses DiscoveredSourceName, and drops the @NODE suffix.
 func UnescapeSourceNameWithoutNode(name string) string {
 	escaped, _, _ := strings.Cut(name, "@")
+	if !strings.Contains(escaped, "%") {
+		return escaped
+	}
 	subject, err := url.PathUnescape(escaped)
 	if err != nil {
 		return escaped
@@ -95,12 +99,15 @@ func SourceKeyOnHost(id string) string {
 func AnyPatternMatchesID(patterns []string, part string) bool {
 	withoutNode, _, _ := strings.Cut(part, "@")
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		return matchesGlobAcrossSlashes(pattern, part) || matchesGlobAcrossSlashes(pattern, withoutNode)
+		return matchesGlobAcrossSlashes(pattern, part) || withoutNode != part && matchesGlobAcrossSlashes(pattern, withoutNode)
 	})
 }
 
 // matchesGlobAcrossSlashes is like path.Match, except that wildcards also match slashes. A pattern always matches its own text.
 func matchesGlobAcrossSlashes(pattern, text string) bool {
+	if isLiteral := !strings.ContainsAny(pattern, "*?[\\\x00") && !strings.Contains(text, "\x00"); isLiteral {
+		return pattern == text
+	}
 	isMatch, err := path.Match(strings.ReplaceAll(pattern, "/", "\x00"), strings.ReplaceAll(text, "/", "\x00"))
 	return pattern == text || err == nil && isMatch
 }

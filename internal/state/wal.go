@@ -93,13 +93,13 @@ func (s *WALStream) End() LSN {
 func (s *WALStream) Until() time.Time { return LastWALTime(s.Batches) }
 
 // LastWALTime returns the time of the last batch that has one, or the zero time.
-func LastWALTime(batches []WALBatch) (until time.Time) {
-	for _, b := range batches {
+func LastWALTime(batches []WALBatch) time.Time {
+	for _, b := range slices.Backward(batches) {
 		if !b.Until.IsZero() {
-			until = b.Until
+			return b.Until
 		}
 	}
-	return until
+	return time.Time{}
 }
 
 // WALLoss is the transaction with which a database has lost rows that an earlier backup has.

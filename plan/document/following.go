@@ -106,10 +106,9 @@ func (s Step) restoresDatabaseOf(c *cluster.Cluster) func(schema.Backup) bool {
 		if _, elsewhere := state.SplitSourceAndRestoreTarget(id); s.DataRestore.Inside != nil && elsewhere == "" {
 			id = s.DataRestore.Inside.OuterID()
 		}
-		return slices.ContainsFunc(c.History.ReadableManifestsOfSwarm(), func(b state.Backup) bool {
-			return b.Holds(id) && slices.ContainsFunc(b.Source(id).Databases, func(db state.Database) bool {
-				return slices.Contains(block.PointInTime.Databases, db.Name)
-			})
+		isStored := func(db state.Database) bool { return slices.Contains(block.PointInTime.Databases, db.Name) }
+		return c.History.HasManifestOfSwarm(func(b *state.Backup) bool {
+			return b.Holds(id) && slices.ContainsFunc(b.Source(id).Databases, isStored)
 		})
 	}
 }

@@ -3,7 +3,6 @@ package applications
 import (
 	"slices"
 
-	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -15,9 +14,13 @@ type CurrentDataLocation struct {
 }
 
 func (f *sourceFinder) dataHomes(kind, subject string) []CurrentDataLocation {
-	return lists.Filter(f.CurrentDataLocations, func(h CurrentDataLocation) bool {
-		return h.Kind == kind && h.VolumeNameOrPath == subject
-	})
+	var homes []CurrentDataLocation
+	for i := range f.CurrentDataLocations {
+		if h := &f.CurrentDataLocations[i]; h.VolumeNameOrPath == subject && h.Kind == kind {
+			homes = append(homes, *h)
+		}
+	}
+	return homes
 }
 
 // markCurrentAndStaleCopies marks each source as being on its home, the node that holds its current data, or as left

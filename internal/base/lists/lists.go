@@ -5,6 +5,7 @@ package lists
 import (
 	"cmp"
 	"slices"
+	"sort"
 )
 
 // Map returns the result of f for each item, in order.
@@ -54,6 +55,15 @@ func FindPointer[T any](list []T, match func(*T) bool) *T {
 		}
 	}
 	return nil
+}
+
+// FindByName returns a pointer to the element with a unique name, or nil. It is quick if the list is sorted by name and
+// has the element, and searches all of the list otherwise.
+func FindByName[T any](list []T, name string, nameOf func(*T) string) *T {
+	if i := sort.Search(len(list), func(i int) bool { return nameOf(&list[i]) >= name }); i < len(list) && nameOf(&list[i]) == name {
+		return &list[i]
+	}
+	return FindPointer(list, func(item *T) bool { return nameOf(item) == name })
 }
 
 // SortedUnique returns the items sorted and without duplicates, in a new slice.

@@ -31,10 +31,12 @@ func (c Continuity) copiesOn(h *state.Host, source string) (copies []storedCopy)
 	if h == nil || h.History == nil {
 		return nil
 	}
+	latest := c.now.Add(MaxClockSkew)
 	for _, r := range c.observed.Repositories {
+		copies = slices.Grow(copies, len(r.Backups))
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			if b.Problem != nil || b.IsUndo() || b.TakenAt.After(c.now.Add(MaxClockSkew)) {
+			if b.Problem != nil || b.IsUndo() || b.TakenAt.After(latest) {
 				continue
 			}
 			if held := b.Source(source); held != nil && !held.Missing {
@@ -54,7 +56,7 @@ func (c Continuity) copiesOn(h *state.Host, source string) (copies []storedCopy)
 func (c Continuity) ForkOf(node, source string) *state.Fork {
 	h := c.observed.Host(node)
 	copies := c.copiesOn(h, source)
-	if len(copies) == 0 {
+	if len(copies) == 0 || c.forkAfter(h, copies, time.Time{}) == nil {
 		return nil
 	}
 	return c.forkAfter(h, copies, c.forksEndedAt(h, copies))

@@ -46,7 +46,7 @@ type Epoch struct {
 	managerAddresses []string // the addresses of the epoch's managers
 	hasDeclaredHost  bool     // the configuration declares one of the epoch's hosts
 
-	machines      []string  // the marks of the machines that its backups name
+	machines      []string  // the sorted marks of the machines that its backups name
 	firstBackupAt time.Time // the time of its oldest backup
 	lastWALAt     time.Time // up to when WAL of those machines is stored, in whichever epoch
 }
@@ -88,8 +88,11 @@ func (e Epoch) withBackup(b *state.Backup, in Input) Epoch {
 	if e.firstBackupAt.IsZero() || b.TakenAt.Before(e.firstBackupAt) {
 		e.firstBackupAt = b.TakenAt
 	}
-	for _, n := range b.Nodes {
-		e.machines = lists.AppendIfAbsent(e.machines, n.Setup.Machine)
+	for i := range b.Nodes {
+		machine := b.Nodes[i].Setup.Machine
+		if at, isListed := slices.BinarySearch(e.machines, machine); !isListed {
+			e.machines = slices.Insert(e.machines, at, machine)
+		}
 	}
 	add := func(address string) {
 		if address = state.HostOf(address); address != "" && !slices.Contains(e.managerAddresses, address) {

@@ -190,12 +190,9 @@ func (c *Checker) mayBeDeployed(application string) bool {
 // refusalsOf plans a request against st, and returns the planner's reasons for refusing the restore. The result is nil
 // if the planner does not refuse.
 func (c *Checker) refusalsOf(r cmdline.Restore, st *state.State, alternatives cmdline.Advisor) []cluster.Unmet {
-	p, err := plan.Build(plan.Input{Config: withPlaceholderIdentities(c.in.Config), State: st, Now: c.in.Now,
+	refusals := plan.Refusals(plan.Input{Config: withPlaceholderIdentities(c.in.Config), State: st, Now: c.in.Now,
 		Restore: r.Backup, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files, Advisor: alternatives})
-	if err != nil || len(p.Steps) > 0 || p.Opens != nil {
-		return nil
-	}
-	return lists.Filter(p.Unmet, func(u cluster.Unmet) bool {
+	return lists.Filter(refusals, func(u cluster.Unmet) bool {
 		isOfRestore := u.About.Aspect == cluster.Anything || u.OfRestore()
 		// A missing program or another active run may not apply where and when the user types the command.
 		isIncidental := slices.Contains([]string{diag.ResticMissing, diag.RunInProgress, diag.RecordUnusable}, u.Code)

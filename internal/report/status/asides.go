@@ -68,7 +68,7 @@ func recoveryOf(h state.Host, path string) string {
 // state until a backup of the swarm that came after it is proved.
 func judgeAside(a *Aside, cfg *schema.Config, st *state.State, h state.Host) {
 	keep := func(why, remedy string) { a.Why, a.Remedy = why, remedy }
-	leads := st.Swarm != nil && plan.Leader(cfg, st) != ""
+	leads := st.Swarm != nil && plan.Leader(cluster.Join(cfg, st)) != ""
 	if a.Recovery == "" && leads && a.HasRaft && st.Swarm.CreatedAt.After(a.ChangedAt.Add(-h.ClockSkew)) {
 		keep("the running swarm is newer than this directory, so this may be the last copy of the old swarm",
 			fmt.Sprintf("Keep it as long as you may need anything from the old swarm. To go back to the old swarm, type on %s: %s; then run requeen plan.", h.Name, cluster.Join(cfg, st).Membership.Node(h.Name).PutBack(a.Path)))

@@ -20,7 +20,7 @@ func (j *judge) backups() {
 	if len(j.in.Config.Backups) == 0 {
 		j.find(NeedsHand, "", "", "No backups are configured: if the swarm is lost, it is lost for good.", "Add a repository and a backup block to the configuration.")
 	}
-	for _, f := range plan.Freshnesses(j.in.Config, j.in.State, j.in.Now) {
+	for _, f := range j.freshnesses {
 		f.Due = f.Due && !j.isDueForNewSources(f)
 		b := Backup{Name: f.Block.Name, Repository: f.Block.Repository, MaxAgeSeconds: int64(f.Block.MaxAge.Seconds()), Looked: f.Looked, Due: f.Due, Reason: f.Reason}
 		if n := f.Newest; n != nil {

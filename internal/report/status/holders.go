@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -57,7 +58,7 @@ func judgeHolder(v state.VolumeHolder, cfg *schema.Config, st *state.State, h st
 			return false, fmt.Sprintf("its recovery has not finished on this host (%s)", phaseWords(r.Phase)), "To continue the recovery: requeen plan"
 		}
 	}
-	if st.Swarm == nil || plan.Leader(cfg, st) == "" {
+	if st.Swarm == nil || plan.Leader(cluster.Join(cfg, st)) == "" {
 		return false, "the swarm has no leader now, so its recovery may not have finished", "To see how the swarm can be recovered: requeen plan"
 	}
 	if !h.Engine.Active() {

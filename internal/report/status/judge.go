@@ -28,14 +28,15 @@ func Judge(in Input) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := &judge{in: in, plan: p, left: cluster.LeftRecoveries(in.Config, in.State), unseen: map[string]cluster.Cause{}, r: &Report{
+	c := cluster.Join(in.Config, in.State)
+	j := &judge{in: in, plan: p, cluster: c, left: cluster.FindLeftRecoveries(c.Membership, c.Quorum), unseen: map[string]cluster.Cause{}, r: &Report{
 		FormatVersion: FormatVersion, Cluster: in.Config.Cluster.Name, SwarmID: p.SwarmID, Epoch: p.Epoch,
-		ObservedAt: in.State.ObservedAt, Condition: p.Condition, Quorum: plan.Quorum(in.Config, in.State), Leader: plan.Leader(in.Config, in.State),
+		ObservedAt: in.State.ObservedAt, Condition: p.Condition, Quorum: plan.Quorum(c), Leader: plan.Leader(c),
 		UnlockKeyKnown: in.Config.Cluster.UnlockKey.Known(),
 		UndecidedUntil: p.UndecidedUntil, Asides: Asides(in.Config, in.State), VolumeHolders: Holders(in.Config, in.State),
 		Nodes: []Node{}, Backups: []Backup{}, Repositories: []Repository{}, Unfinished: append([]Run{}, in.Unfinished...), Findings: []Finding{},
 	}}
-	j.cluster = cluster.Join(in.Config, in.State)
+	j.freshnesses = plan.Freshnesses(c, in.Now)
 	j.cluster.Advisor = advice.NewCheckerForNow(planInput).Refusal
 	j.needs = j.cluster.DueBackups.Needs(in.Now, nil)
 	if s := in.State.Swarm; s != nil {
@@ -85,6 +86,8 @@ type judge struct {
 	cluster *cluster.Cluster
 	needs   []*cluster.Need
 	flaws   []verdict.Flaw
+	// freshnesses judge the backup blocks as a plan does.
+	freshnesses []plan.Freshness
 	// unseen says of the nodes that can't be judged why.
 	unseen map[string]cluster.Cause
 	// awaitedHosts maps the name of each service to its health.Finding.AwaitedHost.
@@ -180,7 +183,7 @@ func (j *judge) lost(s Severity, code, text string) {
 // its steps have run. What it says of the condition and of backups is judged on its own.
 func (j *judge) goals() {
 	own := map[cluster.Goal]bool{}
-	for _, f := range plan.Freshnesses(j.in.Config, j.in.State, j.in.Now) {
+	for _, f := range j.freshnesses {
 		own[f.About] = true
 		for _, s := range f.Sources {
 			own[s.About] = true
@@ -212,7 +215,7 @@ func (j *judge) goals() {
 		}
 		j.add(f)
 	}
-	for _, u := range cluster.Differences(j.in.Config, j.in.State) {
+	for _, u := range j.cluster.Drift.Differences() {
 		switch n := j.cluster.Membership.Node(u.Node); {
 		case slices.ContainsFunc(j.plan.Unmet, func(o cluster.Unmet) bool { return o.About == u.About }):
 		case u.About.Aspect == cluster.HasLabels && j.cluster.Drift.DiffersOnlyByUndeclaredLabels(n):

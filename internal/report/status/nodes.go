@@ -14,7 +14,7 @@ import (
 
 // nodes judges every declared node.
 func (j *judge) nodes() {
-	for _, ns := range cluster.NodeStates(j.in.Config, j.in.State) {
+	for _, ns := range j.cluster.Membership.NodeStates() {
 		h := j.in.State.Host(ns.Name)
 		if h == nil {
 			h = &state.Host{Name: ns.Name}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -99,11 +100,12 @@ func findUnusedSources(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource
 
 // isInUse reports whether an application on any node still uses a source that a backup had discovered.
 func isInUse(inventory *applications.Inventory, d state.BackupData) bool {
-	return slices.ContainsFunc(inventory.Sources, func(s applications.Source) bool {
-		hasSameOwner := s.AnonymousVolumeOwner != "" && s.AnonymousVolumeOwner == state.UnescapeSourceNameWithoutNode(d.Name)
-		return s.Kind == d.Kind && (s.VolumePathOrImageReference == d.Subject() ||
-			s.VolumePathOrImageReference == d.RestoredSubject() || hasSameOwner)
-	})
+	owner, subject, restoredSubject := state.UnescapeSourceNameWithoutNode(d.Name), d.Subject(), d.RestoredSubject()
+	return lists.FindPointer(inventory.Sources, func(s *applications.Source) bool {
+		hasSameOwner := s.AnonymousVolumeOwner != "" && s.AnonymousVolumeOwner == owner
+		return s.Kind == d.Kind && (s.VolumePathOrImageReference == subject ||
+			s.VolumePathOrImageReference == restoredSubject || hasSameOwner)
+	}) != nil
 }
 
 // isDeclaredVolumeGone reports whether a backed-up source is a declared volume that Docker on its node no longer has.

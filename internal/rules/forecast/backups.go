@@ -1,7 +1,6 @@
 package forecast
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -33,7 +32,10 @@ func (w *World) backupToRestore(p dataLocation, home *Node) *cluster.BackupCopy 
 	if strings.HasPrefix(readOn, emptiedHomePlaceholderPrefix) {
 		readOn = ""
 	}
-	newest := cmp.Or(w.newestBackupOf(p, readOn), w.backupMadeOnPreviousHome(p, home))
+	newest := w.newestBackupOf(p, readOn)
+	if newest == nil {
+		newest = w.backupMadeOnPreviousHome(p, home)
+	}
 	if newest == nil {
 		return nil
 	}
@@ -66,9 +68,9 @@ func (w *World) backupMadeWhileMisplaced(p dataLocation) *cluster.BackupCopy {
 // if home is not the only recorded home, if no backup matches, and during a recovery.
 func (w *World) backupMadeOnPreviousHome(p dataLocation, home *Node) *cluster.BackupCopy {
 	isHome := func(h cluster.Home) bool {
-		return h.ID == p.sourceID() && len(h.Hosts) == 1 && h.Hosts[0].NodeID == home.ID && !h.IsAccepted
+		return len(h.Hosts) == 1 && h.Hosts[0].NodeID == home.ID && !h.IsAccepted
 	}
-	if w.isRecovery() || !slices.ContainsFunc(w.cluster.Homes.All(), isHome) {
+	if w.isRecovery() || !slices.ContainsFunc(w.cluster.Homes.OfSource(p.sourceID()), isHome) {
 		return nil
 	}
 	return w.newestBackupOf(p, "")

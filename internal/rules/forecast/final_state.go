@@ -253,7 +253,7 @@ func (s *service) volumesGoneFromHome(p *document.Plan) (ids []string) {
 			}
 			id, held := at.sourceID(), s.world.newestBackupOf(at, "")
 			isGone := held != nil && !held.Data.Empty() && d.homeNode.Declared.ContentAt(at.source()).IsMissingOrEmpty()
-			if isGone && len(s.restoreStepsFor(id)) == 0 && !state.AnyPatternMatchesID(p.GivenUp, id) {
+			if isGone && len(restoreStepsFor(s.ownRestoreSteps(), id)) == 0 && !state.AnyPatternMatchesID(p.GivenUp, id) {
 				ids = lists.AppendIfAbsent(ids, id)
 			}
 		}
@@ -271,7 +271,7 @@ func (s *service) recreatedVolumes(p *document.Plan) (ids []string) {
 		at := dataLocation{kind: state.DataVolume, nameOrPath: m.Source}
 		id, held := at.sourceID(), s.world.newestBackupOf(at, "")
 		isDispensable := held == nil || held.Data.Empty() || s.world.cluster.Durability.IsDisposable(id)
-		if isDispensable || len(s.restoreStepsFor(id)) > 0 || state.AnyPatternMatchesID(p.GivenUp, id) {
+		if isDispensable || len(restoreStepsFor(s.ownRestoreSteps(), id)) > 0 || state.AnyPatternMatchesID(p.GivenUp, id) {
 			continue
 		}
 		hasRecreatedIt := func(n *Node) bool {

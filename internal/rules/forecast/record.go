@@ -56,7 +56,7 @@ func (w *World) hostsWithUnmeasuredCopies(s *service, id string, homes []state.D
 	if w.cluster.Quorum.IsSwarmUsable() {
 		return nil
 	}
-	restores := s.restoreStepsFor(id)
+	restores := restoreStepsFor(s.ownRestoreSteps(), id)
 	home := lists.Find(homes, func(h state.DataHome) bool { return h.Service == s.Name && h.ID == id })
 	if home.ID == "" { // The backup predates the first record of this data's home.
 		backup := ""
@@ -77,9 +77,9 @@ func (w *World) hostsWithUnmeasuredCopies(s *service, id string, homes []state.D
 	return hosts
 }
 
-// restoreStepsFor returns the service's restore steps that include the volume or directory with the given source ID.
-func (s *service) restoreStepsFor(id string) []restoreStep {
-	return lists.Filter(s.ownRestoreSteps(), func(r restoreStep) bool {
+// restoreStepsFor returns those of some restore steps that include the volume or directory with the given source ID.
+func restoreStepsFor(steps []restoreStep, id string) []restoreStep {
+	return lists.Filter(steps, func(r restoreStep) bool {
 		d := r.step.DataRestore
 		return locationFromSourceID(id).isWithin(d.Kind, cmp.Or(d.Volume, d.Path))
 	})

@@ -25,8 +25,9 @@ func (w *World) withUnmountedShareProblem(f document.Forecast) document.Forecast
 	var lacking []*Node
 	takers := lists.Filter(s.possibleCurrentNodes(), s.mayHaveBindPathsAndImage)
 	isRestored := f.Outcome == document.Restored
+	restores := s.ownRestoreSteps()
 	for _, h := range s.dataHomes() {
-		filled := lists.Map(s.restoreStepsFor(h.ID), func(r restoreStep) *cluster.Node {
+		filled := lists.Map(restoreStepsFor(restores, h.ID), func(r restoreStep) *cluster.Node {
 			return w.cluster.Membership.Node(r.nodeName)
 		})
 		for _, n := range takers {
@@ -37,7 +38,7 @@ func (w *World) withUnmountedShareProblem(f document.Forecast) document.Forecast
 			}
 		}
 	}
-	for _, r := range s.ownRestoreSteps() {
+	for _, r := range restores {
 		id := r.step.DataRestore.Kind + "." + r.step.DataRestore.Name
 		if unfilled := w.nodesWithoutLostShare(id, r.nodeName, takers); len(unfilled) > 0 {
 			data = lists.AppendIfAbsent(data, id)

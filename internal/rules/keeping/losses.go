@@ -22,13 +22,18 @@ func keepBackupsBeforeDataLoss(items []retention.Item, backups []*state.Backup, 
 					c.RetainedUntil().Format(time.DateOnly)
 			}
 		}
-		for _, d := range b.Data {
-			isOpen := !hasNewer[d.ID()] || lostSince[d.ID()] == b.ID // The copy before one loss may record an earlier loss.
-			if d.LostSince != "" && isOpen && !slices.Contains(forget, d.ID()) {
-				reasons[d.LostSince] = "the last before " + d.ID() + " lost data"
-				lostSince[d.ID()] = d.LostSince
+		isMisdated := slices.Contains(misdated, b.ID)
+		for i := range b.Data {
+			d := &b.Data[i]
+			id := d.ID()
+			isOpen := !hasNewer[id] || lostSince[id] == b.ID // The copy before one loss may record an earlier loss.
+			if d.LostSince != "" && isOpen && !slices.Contains(forget, id) {
+				reasons[d.LostSince] = "the last before " + id + " lost data"
+				lostSince[id] = d.LostSince
 			}
-			hasNewer[d.ID()] = hasNewer[d.ID()] || !d.Missing && !slices.Contains(misdated, b.ID)
+			if !d.Missing && !isMisdated {
+				hasNewer[id] = true
+			}
 		}
 	}
 	for i := range items {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/rules/retention"
@@ -107,14 +108,19 @@ func isSuperseded(m cluster.Measure, l lineage.Lineage, list []state.Backup, b *
 // keepApart has those copies of data count for themselves, too, whose place no newer one takes: what was read on
 // another machine, for each has a volume of its own, and good copies where another was disturbed.
 func keepApart(items []retention.Item, backups []*state.Backup) {
-	copies := make([]*state.BackupData, len(items))
-	for _, held := range sourcesOf(items) {
-		source := held.Source
+	copies, of := make([]*state.BackupData, len(items)), make([]retention.Held, len(items))
+	for i := range items {
+		items[i].Holds = slices.Clip(items[i].Holds) // The caller owns those of a coming backup.
+	}
+	for _, h := range holdingsOf(items) {
+		source := h.Source
 		var newest *state.BackupData
 		var at time.Time
-		for i, it := range items {
+		for i := range items {
 			copies[i] = backups[i].Source(source)
-			if copies[i] != nil && !it.Doubtful && it.At.After(at) && slices.Contains(it.Holds, retention.Held{Source: source}) {
+		}
+		for _, i := range h.positions {
+			if it := &items[i]; copies[i] != nil && !it.Doubtful && it.At.After(at) {
 				newest, at = copies[i], it.At
 			}
 		}
@@ -122,28 +128,31 @@ func keepApart(items []retention.Item, backups []*state.Backup) {
 			continue
 		}
 		isInDoubt := func(i int) bool { return !backups[i].Grade(source).IsGood() }
-		marks, of, disturbed := map[string][]string{}, make([]retention.Held, len(items)), map[retention.Held]bool{}
+		marks, disturbed := map[string][]string{}, map[retention.Held]bool{}
+		clear(of)
 		for _, d := range copies {
 			if d != nil && !slices.Contains(marks[d.Node], d.Machine) {
 				marks[d.Node] = append(marks[d.Node], d.Machine)
 			}
 		}
-		for i, it := range items {
+		for _, i := range h.positions {
 			d := copies[i]
-			if d == nil || !slices.Contains(it.Holds, retention.Held{Source: source}) {
+			if d == nil {
 				continue
 			}
 			of[i] = retention.Held{Source: source}
 			if newest.Dump == nil && !d.SamePlace(newest) { // a dump belongs to no machine
 				of[i] = former(source, d, newest, len(marks[d.Node]) > 1)
-				items[i].Holds = append(slices.Clone(it.Holds), of[i])
+				items[i].Holds = append(items[i].Holds, of[i])
 			}
-			disturbed[of[i]] = disturbed[of[i]] || isInDoubt(i)
+			if isInDoubt(i) {
+				disturbed[of[i]] = true
+			}
 		}
-		for i := range items {
+		for _, i := range h.positions {
 			if good := of[i]; good.Source != "" && disturbed[good] && !isInDoubt(i) {
 				good.Good = true
-				items[i].Holds = append(slices.Clone(items[i].Holds), good)
+				items[i].Holds = append(items[i].Holds, good)
 			}
 		}
 	}
@@ -159,8 +168,9 @@ func former(source string, d, newest *state.BackupData, several bool) retention.
 
 // pinned marks the backups that somebody has pinned: no rule removes one.
 func pinned(items []retention.Item, list []state.Backup) {
+	list = lists.Filter(list, func(b state.Backup) bool { return b.Pinned != nil })
 	for i := range items {
-		at := slices.IndexFunc(list, func(b state.Backup) bool { return b.ID == items[i].ID && b.Pinned != nil })
+		at := slices.IndexFunc(list, func(b state.Backup) bool { return b.ID == items[i].ID })
 		if at < 0 {
 			continue
 		}
@@ -185,9 +195,25 @@ func StoredAt(b *state.Backup) time.Time {
 func inUse(items []retention.Item, stored map[string]time.Time, now time.Time) {
 	since := now.Add(-document.Expiry)
 	slices.SortStableFunc(items, func(a, b retention.Item) int { return b.At.Compare(a.At) })
-	used := replaced(items, stored, since, func(it retention.Item) bool { return it.Fault == "" })
-	for _, held := range sourcesOf(items) {
-		maps.Copy(used, replaced(items, stored, since, func(it retention.Item) bool { return !it.Doubtful && slices.Contains(it.Holds, held) }))
+	used, storedAt := map[string]bool{}, lists.Map(items, func(it retention.Item) time.Time { return stored[it.ID] })
+	// markReplaced marks those of some items whose place the next younger one took since then: it did when it was
+	// stored, which after an interrupted run is long after it was taken.
+	markReplaced := func(positions []int) {
+		for i := 1; i < len(positions); i++ {
+			if storedAt[positions[i-1]].After(since) {
+				used[items[positions[i]].ID] = true
+			}
+		}
+	}
+	var counting []int
+	for i := range items {
+		if items[i].Fault == "" {
+			counting = append(counting, i)
+		}
+	}
+	markReplaced(counting)
+	for _, h := range holdingsOf(items) {
+		markReplaced(slices.DeleteFunc(h.positions, func(i int) bool { return items[i].Doubtful }))
 	}
 	for i := range items {
 		if it := &items[i]; it.At.After(since) || used[it.ID] {
@@ -196,29 +222,24 @@ func inUse(items []retention.Item, stored map[string]time.Time, now time.Time) {
 	}
 }
 
-// replaced are those of the items that count, newest first, whose place the next younger
-// one took after a time: it did when it was stored, which after a cut run is long after it
-// was taken.
-func replaced(items []retention.Item, stored map[string]time.Time, since time.Time, counts func(retention.Item) bool) map[string]bool {
-	list, last := map[string]bool{}, time.Time{}
-	for _, it := range items {
-		if !counts(it) {
-			continue
-		}
-		if last.After(since) {
-			list[it.ID] = true
-		}
-		last = stored[it.ID]
-	}
-	return list
+// holding is a source of data, with the ascending positions of the items that hold it.
+type holding struct {
+	retention.Held
+	positions []int
 }
 
-func sourcesOf(items []retention.Item) []retention.Held {
-	var list []retention.Held
-	for _, it := range items {
-		for _, h := range it.Holds {
-			if !slices.Contains(list, h) {
-				list = append(list, h)
+// holdingsOf returns all that the items hold, in the order in which it first appears.
+func holdingsOf(items []retention.Item) (list []holding) {
+	indexByHeld := map[retention.Held]int{}
+	for i := range items {
+		for _, held := range items[i].Holds {
+			at, isListed := indexByHeld[held]
+			if !isListed {
+				at, indexByHeld[held] = len(list), len(list)
+				list = append(list, holding{Held: held})
+			}
+			if h := &list[at]; !isListed || h.positions[len(h.positions)-1] != i {
+				h.positions = append(h.positions, i)
 			}
 		}
 	}

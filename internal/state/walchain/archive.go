@@ -66,8 +66,12 @@ func (a *Archive) addBases(b *state.Backup) {
 	if b.Problem != nil {
 		return
 	}
-	for _, held := range b.Data {
-		base, isBase := BaseIn(b.ID, held, a.Database)
+	for i := range b.Data {
+		held := &b.Data[i]
+		if len(held.Databases) == 0 {
+			continue
+		}
+		base, isBase := BaseIn(b.ID, *held, a.Database)
 		if !isBase || held.IsLeftBehind || b.IsDamaged(held.ID()) {
 			continue
 		}

@@ -172,10 +172,20 @@ func (a Archive) ancestorLeg(base Base, of Stream, index int, start, end state.L
 // same time may have stored batches that overlap.
 func legFrom(s Stream, start state.LSN) Leg {
 	leg := Leg{Stream: s, Start: start, End: start}
-	for _, b := range s.Batches {
+	first := 0
+	for i := range s.Batches {
+		b := &s.Batches[i]
 		isUsable := !b.IsDamaged || b.End == start // A replay reads no batch that ends where it begins.
-		if isUsable && b.Start <= leg.End && b.End >= leg.End {
-			leg.Batches, leg.End = append(leg.Batches, b), b.End
+		if !isUsable || b.Start > leg.End || b.End < leg.End {
+			continue
+		}
+		if leg.End = b.End; len(leg.Batches) == 0 {
+			first = i
+		}
+		if hasSkippedNone := i == first+len(leg.Batches); hasSkippedNone {
+			leg.Batches = s.Batches[first : i+1 : i+1] // Each base backup has a leg, so they share the stream's batches.
+		} else {
+			leg.Batches = append(leg.Batches, *b)
 		}
 	}
 	return leg

@@ -2,7 +2,6 @@ package observe
 
 import (
 	"context"
-	"slices"
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host"
@@ -11,9 +10,10 @@ import (
 // confirmHistories reads a host's history again if a repository is ahead of it. A run may have stored its data between the
 // probe and the listing. A history that can't be confirmed is unknown.
 func (l *look) confirmHistories(ctx context.Context, rows []row, repositories []state.Repository) {
+	lastStored := lastStoredSerials(repositories)
 	for i := range rows {
 		h := &rows[i].host
-		if h.History == nil || !slices.ContainsFunc(repositories, func(r state.Repository) bool { return isAhead(r, h.History) }) {
+		if h.History == nil || lastStored[h.History.Lineage] <= h.History.LastRun(h.Name).Serial {
 			continue
 		}
 		if m, isConnected := l.ports.machine(h.Name); isConnected {
@@ -23,14 +23,23 @@ func (l *look) confirmHistories(ctx context.Context, rows []row, repositories []
 	}
 }
 
-// isAhead reports whether a repository has a run that would follow the last one in a host's history.
-func isAhead(r state.Repository, history *state.HostHistory) bool {
-	last := history.Runs[len(history.Runs)-1].Serial
-	isNext := func(run *state.StoringRun) bool {
-		return run != nil && run.Lineage == history.Lineage && run.Serial > last
+// lastStoredSerials returns the highest serial of a run that the repositories have of each lineage.
+func lastStoredSerials(repositories []state.Repository) map[string]uint64 {
+	lastByLineage := map[string]uint64{}
+	note := func(run *state.StoringRun) {
+		if run != nil && run.Serial > lastByLineage[run.Lineage] {
+			lastByLineage[run.Lineage] = run.Serial
+		}
 	}
-	return slices.ContainsFunc(r.WAL, func(s state.WALStream) bool { return isNext(s.Run) }) ||
-		slices.ContainsFunc(r.Backups, func(b state.Backup) bool {
-			return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return isNext(d.Run) })
-		})
+	for _, r := range repositories {
+		for i := range r.WAL {
+			note(r.WAL[i].Run)
+		}
+		for i := range r.Backups {
+			for j := range r.Backups[i].Data {
+				note(r.Backups[i].Data[j].Run)
+			}
+		}
+	}
+	return lastByLineage
 }

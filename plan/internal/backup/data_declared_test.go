@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
@@ -85,7 +86,7 @@ func TestABlockKeepsTheMethodAndThePause(t *testing.T) {
 
 func TestAFreshnessListsFoundSourcesInItsBlock(t *testing.T) {
 	in := plantest.Given(t, plantest.Holding("found", "", "incremental = true\napplications {}\ndirectory \"conf\" {\n  node = \"m1\"\n  path = \"/etc/shop\"\n}\n", shopOnWorker))
-	f := plan.Freshnesses(in.Config, in.State, in.Now)[0]
+	f := plan.Freshnesses(cluster.Join(in.Config, in.State), in.Now)[0]
 	declared := in.Config.Backups[0]
 	if len(declared.Data) != 1 || declared.Data[0].Incremental {
 		t.Fatalf("the configuration was changed: %+v", declared.Data)

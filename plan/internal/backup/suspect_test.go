@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
@@ -36,7 +37,7 @@ func TestASuspectBackupKeepsNoDataWaiting(t *testing.T) {
 			t.Errorf("the suspect backup holds the volume: %v; planned are %s; %+v", held, p.Summary, p.Unmet)
 		}
 		// Whatever is planned, no backup counts: status and metrics go on to say so.
-		if f := plan.Freshnesses(in.Config, in.State, in.Now)[0]; !f.Due || f.Unsure || strings.Contains(f.Reason, "not known whether") {
+		if f := plan.Freshnesses(cluster.Join(in.Config, in.State), in.Now)[0]; !f.Due || f.Unsure || strings.Contains(f.Reason, "not known whether") {
 			t.Errorf("the suspect backup holds the volume: %v; the block passes for fresh: %+v", held, f)
 		}
 	}

@@ -313,11 +313,14 @@ func (p *Planner) perReplicaVolumes(r Restore, services []string) (list []docume
 		}
 		d, isPlaced := p.Cluster.Locator.CurrentLocationOf(b, held)
 		isOfReplica := func(a state.Application) bool {
+			if a.Mode != state.ModeReplicated || !ServiceMountsSource(&a, d) {
+				return false
+			}
 			isOfSlot := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
 				return state.IsTemplate(m.Source) && state.MountSourceMatches(m.Source, d.Volume)
 			})
 			hasOneEach := isOfSlot && !b.IsLeftOver(held) || !isOfSlot && a.Replicas != 1 && b.HoldsPerNode(held)
-			return a.Mode == state.ModeReplicated && slices.Contains(services, a.Name) && ServiceMountsSource(&a, d) && hasOneEach
+			return slices.Contains(services, a.Name) && hasOneEach
 		}
 		isOnNode := held.Kind == state.DataVolume && !held.Shared && !held.Missing
 		if isOnNode && isPlaced && slices.ContainsFunc(r.Target.Services, isOfReplica) {

@@ -3,6 +3,7 @@ package data
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/url"
 	"path"
 	"slices"
@@ -127,10 +128,7 @@ func (p *DestinationResolver) resolveSources(
 		}
 	}
 	// A directory comes before the sources inside it. Otherwise it would look as if it already had data.
-	all := slices.Clone(list)
-	slices.SortStableFunc(list, func(a, b RestoredSource) int {
-		return a.countEnclosingDirectories(all) - b.countEnclosingDirectories(all)
-	})
+	list = outermostFirst(list)
 	refusals = append(refusals, p.refusalsForWALWithoutData(c.Backup, list, wanted)...)
 	refusals = slices.Concat(refusals, p.unmountedShareRefusals(list), p.nestedSourceRefusals(c.Backup, list),
 		p.refusalsForReplacedExcludedPaths(c.Backup, list))
@@ -156,6 +154,24 @@ func (p *DestinationResolver) resolveSources(
 		}
 	}
 	return list, nil
+}
+
+// outermostFirst returns the sources sorted by the number of the others that may contain them.
+func outermostFirst(list []RestoredSource) (sorted []RestoredSource) {
+	directories, byDepth := lists.Filter(list, RestoredSource.isDirectory), map[int][]RestoredSource{}
+	for _, d := range list {
+		depth := d.countEnclosingDirectories(directories)
+		byDepth[depth] = append(byDepth[depth], d)
+	}
+	for _, depth := range slices.Sorted(maps.Keys(byDepth)) {
+		sorted = append(sorted, byDepth[depth]...)
+	}
+	return sorted
+}
+
+// isDirectory reports whether other sources can lie inside d.
+func (d RestoredSource) isDirectory() bool {
+	return d.Destination.Path != "" || d.BackupRecord.Kind == state.DataDirectory
 }
 
 // countEnclosingDirectories counts the directories in list that may contain d. A volume with driver options may be
@@ -184,7 +200,7 @@ func (d RestoredSource) mayContain(inner RestoredSource) bool {
 // isOverwrittenBy reports whether an earlier step of r writes other files to the destination of the nested source d.
 // That happens if the enclosing directory comes from an older backup, which still includes those files.
 func (d RestoredSource) isOverwrittenBy(r Restore) bool {
-	return slices.ContainsFunc(r.Sources, func(outer RestoredSource) bool {
+	return d.BackupRecord.OuterPath() != "" && slices.ContainsFunc(r.Sources, func(outer RestoredSource) bool {
 		isWritten := outer.IsDestinationEmpty() || r.ReplacesExistingData && !outer.OnlyIfMissing
 		return isWritten && d.BackupRecord.IsNestedIn(outer.BackupRecord) && !outer.BackupRecord.Omits(d.BackupRecord)
 	})
@@ -201,15 +217,29 @@ func (d RestoredSource) containsDirectory(inner *cluster.Source) bool {
 // nestedSourceRefusals returns a refusal for each source that is not restored, but would be moved aside with a restored,
 // discovered directory around it. The archive of that directory does not contain the inner source.
 func (p *DestinationResolver) nestedSourceRefusals(b *state.Backup, list []RestoredSource) (refusals []sourceRefusal) {
-	for _, outer := range list {
-		if !outer.BackupRecord.Found || p.In.Restore == "" || outer.IsDestinationEmpty() {
+	replaced := lists.Filter(list, func(d RestoredSource) bool {
+		return d.isDirectory() && d.BackupRecord.Found && p.In.Restore != "" && !d.IsDestinationEmpty()
+	})
+	if len(replaced) == 0 {
+		return nil
+	}
+	isRestored, unrestored := map[string]bool{}, []RestoredSource(nil)
+	for i := range list {
+		isRestored[list[i].BackupRecord.ID()] = true
+	}
+	for _, held := range b.Data {
+		if isRestored[held.ID()] {
 			continue
 		}
-		for _, held := range b.Data {
-			inner, placed := p.Cluster.Locator.CurrentLocationOf(b, held)
+		if place, placed := p.Cluster.Locator.CurrentLocationOf(b, held); placed {
+			unrestored = append(unrestored, RestoredSource{BackupRecord: held, Destination: *place})
+		}
+	}
+	for _, outer := range replaced {
+		for i := range unrestored {
+			held, inner := &unrestored[i].BackupRecord, &unrestored[i].Destination
 			isInside := outer.containsDirectory(inner) || held.IsNestedIn(outer.BackupRecord)
-			staysInPlace := outer.BackupRecord.Omits(held) || outer.isSeparateMountBelow(inner)
-			if placed && isInside && !staysInPlace && !includesSource(list, held.ID()) {
+			if isInside && !outer.BackupRecord.Omits(*held) && !outer.isSeparateMountBelow(inner) {
 				refusals = append(refusals, sourceRefusal{
 					sourceID: outer.BackupRecord.ID(),
 					code:     diag.DataUnfit,

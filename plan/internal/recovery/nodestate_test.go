@@ -71,7 +71,7 @@ func TestNodeStates(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			st := plantest.Observed(3)
 			c.edit(st, st.Host("m2"))
-			for _, n := range cluster.NodeStates(plantest.Literal(3, "state"), st) {
+			for _, n := range cluster.Join(plantest.Literal(3, "state"), st).Membership.NodeStates() {
 				switch {
 				case n.Name == "m2" && (n.State != c.want || !strings.Contains(n.Reason, c.says)):
 					t.Errorf("m2 is %s (%s), want %s (%s)", n.State, n.Reason, c.want, c.says)
@@ -125,7 +125,7 @@ func TestConditionWithoutAnAccount(t *testing.T) {
 func TestMatching(t *testing.T) {
 	states := func(st *state.State) map[string]cluster.NodeState {
 		m := map[string]cluster.NodeState{}
-		for _, n := range cluster.NodeStates(plantest.Literal(3), st) {
+		for _, n := range cluster.Join(plantest.Literal(3), st).Membership.NodeStates() {
 			m[n.Name] = n
 		}
 		return m

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -77,7 +76,7 @@ func (k *keeping) counting(due *cluster.DueBackups, block string, r *state.Repos
 			k.verify(r.Name, block, b.ID)
 		}
 		if m.Sound(b) {
-			k.data.put(r.Name+"\x00"+block, b.ID, cluster.HeldBy(b, nil))
+			k.data.put(r.Name+"\x00"+block, b.ID, contents{stored: b})
 		}
 	}
 }
@@ -104,7 +103,7 @@ func (k *keeping) verify(repository, block, id string) {
 func (k *keeping) made(s document.Step) {
 	id := cmp.Or(s.Run, planMade)
 	k.verify(s.Repository, s.Backup, id)
-	k.data.put(s.Repository+"\x00"+s.Backup, id, k.read[s.Backup])
+	k.data.put(s.Repository+"\x00"+s.Backup, id, contents{read: k.read[s.Backup]})
 }
 
 // planMade is how the backup of a plan's own run is called.
@@ -163,35 +162,55 @@ func checkUnfenced(p *document.Plan, membership *cluster.Membership) error {
 
 // holding is which data the sound backups hold, by repository and block, then by ID; of
 // whatever epoch they are.
-type holding map[string]map[string][]string
+type holding map[string]map[string]contents
 
-func (h holding) put(place, id string, sources []string) {
+// contents are the data of a stored backup, or else the sources that the plan reads for a new one.
+type contents struct {
+	stored *state.Backup
+	read   []string
+}
+
+func (c contents) sources() []string {
+	if c.stored != nil {
+		return cluster.HeldBy(c.stored, nil)
+	}
+	return c.read
+}
+
+func (c contents) has(source string) bool {
+	return c.stored != nil && c.stored.HoldsAny(source) || slices.Contains(c.read, source)
+}
+
+func (h holding) put(place, id string, sources contents) {
 	if h[place] == nil {
-		h[place] = map[string][]string{}
+		h[place] = map[string]contents{}
 	}
 	h[place][id] = sources
 }
 
-// sources are all of which a backup in a place holds anything.
-func (h holding) sources(place string) []string {
-	var list []string
-	for _, id := range slices.Sorted(maps.Keys(h[place])) {
-		list = append(list, h[place][id]...)
+// has reports whether a backup in a place holds anything of a source.
+func (h holding) has(place, source string) bool {
+	for _, c := range h[place] {
+		if c.has(source) {
+			return true
+		}
 	}
-	return lists.SortedUnique(list)
+	return false
 }
 
 // prune takes out what a step removes, and tells when the last backup goes that holds some
 // data.
 func (h holding) prune(s document.Step) error {
 	place := s.Repository + "\x00" + s.Backup
-	had := h.sources(place)
+	removed := map[string]bool{}
 	for _, j := range s.Prune.Remove {
+		for _, id := range h[place][j.ID].sources() {
+			removed[id] = true
+		}
 		delete(h[place], j.ID)
 	}
-	has := h.sources(place)
-	for _, id := range had {
-		if !slices.Contains(has, id) && !slices.Contains(s.Prune.Rules.Forget, id) {
+	for _, id := range slices.Sorted(maps.Keys(removed)) {
+		if !h.has(place, id) && !slices.Contains(s.Prune.Rules.Forget, id) {
 			return fmt.Errorf("step %d: the last backup of %s in %s that holds %s is removed", s.ID, s.Backup, s.Repository, id)
 		}
 	}
