@@ -41,6 +41,7 @@ func Read(path string) (*Observation, error) {
 	for _, r := range o.Repositories {
 		for i := range r.Backups {
 			r.Backups[i].Migrate()
+			r.Backups[i].IndexSources()
 		}
 	}
 	return o, nil
@@ -55,6 +56,9 @@ func Decode(document []byte) (*Observation, error) {
 	}
 	if err := version(document); err != nil {
 		return nil, err
+	}
+	if countListItems(document) > maxListItems {
+		return nil, refuse("The observation is too large", fmt.Sprintf("Its lists have more than %d items.", maxListItems), again)
 	}
 	dec := json.NewDecoder(bytes.NewReader(document))
 	dec.DisallowUnknownFields()
@@ -73,6 +77,32 @@ func Decode(document []byte) (*Observation, error) {
 		return nil, refuse("The observation can't be read", "The file has no observed_at, which a plan needs as its current time.", again)
 	}
 	return o, nil
+}
+
+// countListItems returns the number of items in all lists of a JSON document. An empty list counts as one.
+func countListItems(document []byte) (count int) {
+	var open []byte
+	for i := 0; i < len(document); i++ {
+		switch c := document[i]; c {
+		case '"':
+			for i++; i < len(document) && document[i] != '"'; i++ {
+				if document[i] == '\\' {
+					i++
+				}
+			}
+		case '[':
+			open, count = append(open, c), count+1
+		case '{':
+			open = append(open, c)
+		case ']', '}':
+			open = open[:max(0, len(open)-1)]
+		case ',':
+			if bytes.HasSuffix(open, []byte("[")) {
+				count++
+			}
+		}
+	}
+	return count
 }
 
 const again = "observe again: requeen observe -out FILE"

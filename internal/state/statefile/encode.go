@@ -17,6 +17,9 @@ const FormatVersion = 1
 // far below it.
 const MaxSize = 256 << 20
 
+// maxListItems bounds the items in all lists of a document. Three bytes of JSON can take a kilobyte of memory.
+const maxListItems = 1_000_000
+
 // Observation is the document.
 type Observation struct {
 	FormatVersion int    `json:"format_version"`
@@ -36,7 +39,7 @@ func Encode(st *state.State, toolVersion string) ([]byte, error) {
 	if err := enc.Encode(Observation{FormatVersion, toolVersion, *st}); err != nil {
 		return nil, err
 	}
-	if b.Len() > MaxSize {
+	if b.Len() > MaxSize || countListItems(b.Bytes()) > maxListItems {
 		return nil, errors.New("the observation exceeds the size limit for its file")
 	}
 	return b.Bytes(), nil
