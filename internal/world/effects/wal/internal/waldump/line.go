@@ -116,14 +116,14 @@ func (l line) parseEnding() (e ending, err error) {
 		return e, l.unreadable()
 	}
 	for list := range strings.SplitSeq(lists, ";") {
-		name, values, _ := strings.Cut(list, ":")
+		name, values, _ := strings.Cut(strings.TrimSpace(list), ":")
 		previous := ""
 		for value := range strings.FieldsSeq(values) {
 			n, _ := strconv.ParseUint(value, 10, 32)
 			switch database, file := parsePath([]byte(value)); {
-			case name == " subxacts":
+			case name == "subxacts":
 				e.subtransactions = append(e.subtransactions, uint32(n))
-			case name == " rels" && file != 0:
+			case name == "rels" && file != 0:
 				e.database, e.removed = database, append(e.removed, file)
 			case previous == "relcache" && walhistory.OID(n) >= walhistory.FirstUserOID:
 				e.invalidated = append(e.invalidated, walhistory.OID(n))
