@@ -39,7 +39,7 @@ type searchedBackup struct {
 func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
-	dir, name := path.Split(strings.Trim(strings.ToLower(opts.NamePattern), "/"))
+	dir, name := splitSearchText(opts.NamePattern)
 	if name == "" {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "There is nothing to search for",
 			Remedy: "give part of a file name: requeen backup find invoice"}
@@ -75,6 +75,22 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 	screen.Advisor = s.restoreAdvisor(ctx, nil)
 	screen.WriteFoundFiles(f.sortedVersions(), opts.ShowAllVersions)
 	return f.errorIfIncompleteOrEmpty(len(backups))
+}
+
+// splitSearchText returns the directory and the name in a search text, in lower case and without surrounding spaces.
+func splitSearchText(text string) (dir, name string) {
+	return path.Split(strings.Trim(strings.ToLower(strings.TrimSpace(text)), "/"))
+}
+
+// searchedDirectory returns the directory of a path in a source, in lower case. It begins with the source's ID, so that
+// a search text may name the volume or the bind mount too.
+func searchedDirectory(d *state.BackupData, file string) string {
+	full := d.Kind + "." + state.UnescapeSourceNameWithoutNode(d.Name)
+	if !d.File {
+		full += "/" + file
+	}
+	dir, _ := path.Split(strings.ToLower(full))
+	return dir
 }
 
 // searchProgressInterval is how often a long search prints its progress.
@@ -184,7 +200,7 @@ func (f *fileSearch) recordFailure(backup string, err error) {
 }
 
 func (f *fileSearch) addMatch(backup string, d *state.BackupData, m repository.Match) {
-	if dir, _ := path.Split(strings.ToLower(m.Path)); !strings.HasSuffix(dir, f.requiredDirSuffix) {
+	if !strings.HasSuffix(searchedDirectory(d, m.Path), f.requiredDirSuffix) {
 		return
 	}
 	v := view.Version{Source: d.ID(), IsWholeSource: d.File, Path: m.Path, IsDirectory: m.IsDirectory}

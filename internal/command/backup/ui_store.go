@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -77,7 +77,8 @@ func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
 	if u.hostObservationDone == nil || isOld && mayRenew {
 		found := s.planner.Observer.ObserveRepositories(context.WithoutCancel(ctx))
 		u.overview = ui.Overview{Config: s.Config(), Repositories: found, Invocation: s.Invocation}
-		if s.Chdir != "" { // the command may be pasted in any directory
+		u.overview.Hostname, _ = os.Hostname() // the page does without it
+		if s.Chdir != "" {                     // the command may be pasted in any directory
 			u.overview.Invocation.Chdir = s.Config().Dir
 		}
 		u.hostObservationDone = make(chan struct{})
@@ -145,7 +146,7 @@ func (u *uiStore) List(ctx context.Context, dir ui.BackupPath) ([]ui.DirectoryEn
 }
 
 func (u *uiStore) Find(ctx context.Context, q ui.FileSearchQuery) (found ui.SearchResult, err error) {
-	dir, name := path.Split(strings.Trim(strings.ToLower(q.NameSubstring), "/"))
+	dir, name := splitSearchText(q.NameSubstring)
 	f := &fileSearch{requiredDirSuffix: dir, versions: map[view.Version]*view.FoundFile{}}
 	accepts := nameMatcher(name)
 	if q.ExactPath != "" {

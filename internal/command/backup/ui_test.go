@@ -69,6 +69,16 @@ func fetch(t *testing.T, method, address, body string) string {
 	return string(text)
 }
 
+func firstBackupLink(t *testing.T, address string) string {
+	t.Helper()
+	list := fetch(t, http.MethodGet, address+"backups", "")
+	link := regexp.MustCompile(`backup\?id=[^"]*`).FindString(list)
+	if link == "" {
+		t.Fatalf("no backup is listed: %s", list)
+	}
+	return link
+}
+
 func TestPageLeadsToFiles(t *testing.T) {
 	address := servedPage(t)
 	follow := func(page string, links ...string) string {
@@ -90,6 +100,10 @@ func TestPageLeadsToFiles(t *testing.T) {
 		"browsing":     follow(file, "Download"),
 		"its versions": follow(file, "All versions", year.Needle, "Download"),
 		"a search":     follow(fetch(t, http.MethodGet, address+"search?name=volume.uploads&text=MUELLER", ""), year.Needle, "Download"),
+		"a search with spaces and the volume's name": follow(fetch(t, http.MethodGet,
+			address+"search?name=volume.uploads&text=+uploads/"+year.Needle+"+", ""), year.Needle, "Download"),
+		"the list of backups": follow(fetch(t, http.MethodGet, address+firstBackupLink(t, address), ""),
+			"uploads", "000/", "00/", "Invoice-Mueller.pdf", "Download"),
 	} {
 		if got != needleBytes {
 			t.Errorf("%s leads to %q", way, got)

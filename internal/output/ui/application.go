@@ -3,7 +3,7 @@ package ui
 import (
 	"cmp"
 	"slices"
-	"strings"
+	"strconv"
 
 	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -36,66 +36,117 @@ func hasFiles(d state.BackupData) bool {
 	return !d.Missing && (d.Kind == state.DataVolume || d.Kind == state.DataDirectory)
 }
 
+// coversApplication reports whether an application can be restored from a backup. Another application's partial backup
+// does not count, although it may hold an image or a volume that both use.
+func coversApplication(a verdict.Application, b *state.Backup) bool {
+	return state.IncludesApplication(b.Only, a.Name) || b.Source(a.Name) != nil
+}
+
+// backupsOfApplication returns the intact backups from which an application can be restored, newest first.
+func (p *page) backupsOfApplication(a verdict.Application) []*state.Backup {
+	covering := lists.Filter(p.distinctBackupsNewestFirst(), func(b *state.Backup) bool {
+		return !isDamaged(b) && coversApplication(a, b)
+	})
+	holding := lists.Filter(covering, func(b *state.Backup) bool {
+		_, isListed := b.Applications[a.Name]
+		return isListed || len(sourcesOfApplication(a, b)) > 0
+	})
+	if len(holding) == 0 && a.State == verdict.Protected { // the application has no data
+		return covering
+	}
+	return holding
+}
+
 // applicationPage returns the page of an application in the backup with an ID. If id is "", it uses the newest backup
-// with a good copy of the application.
+// with a good copy of the application. No other backup takes the place of a requested one.
 func (p *page) applicationPage(name, id string) string {
 	a := p.applicationVerdict(name)
-	all := lists.Filter(p.distinctBackupsNewestFirst(), func(b *state.Backup) bool { return !isDamaged(b) })
-	backups := lists.Filter(all, func(b *state.Backup) bool { return len(sourcesOfApplication(a, b)) > 0 })
-	if len(backups) == 0 && a.State == verdict.Protected { // the application has no data
-		backups = lists.Filter(all, func(b *state.Backup) bool { return state.IncludesApplication(b.Only, name) })
+	backups := p.backupsOfApplication(a)
+	p.begin(name)
+	p.writeApplicationHeading(a)
+	if id == "" && len(backups) == 0 {
+		p.writeMarkup(`<p class="note">No readable backup contains this application.</p>`)
+		p.warnOfUnreadRepositories()
+		return p.end()
 	}
-	p.begin(name, false)
-	p.writeMarkup("<h1>{} ", name)
+	if id == "" {
+		id = cmp.Or(p.bestBackupID(a, backups), backups[0].ID)
+	}
+	b := lists.Find(backups, func(b *state.Backup) bool { return b.ID == id })
+	if b == nil && !p.explainUnusableBackup(id) {
+		p.writeMarkup(`<p class="note bad" role="alert">Backup <a href="{}">{}</a> is not a backup of {}.</p>`,
+			backupURL(id), id, name)
+	}
+	if len(backups) == 0 {
+		return p.end()
+	}
+	p.writeMarkup(`<div class="forms">`)
+	p.writeBackupMenu(a, backups, b)
+	p.writeSearchForm(name, "")
+	p.writeMarkup("</div>")
+	if b == nil {
+		return p.end()
+	}
+	p.writeWhereToRun()
+	sources := sourcesOfApplication(a, b)
+	hasDamage := slices.ContainsFunc(sources, func(d state.BackupData) bool { return b.IsDamaged(d.ID()) })
+	if b.Source(name) == nil && !hasDamage {
+		p.writeRestoreCommand("Roll the whole application back to "+p.formatBackupTime(b.ID)+backupCaveat(a, b),
+			cmdline.ApplyRestore(b.ID, "application."+name))
+	}
+	for _, d := range sources {
+		p.writeSourceCard(b, d)
+	}
+	for _, database := range p.databasesWithWAL(a, backups) {
+		p.writePointInTime(database)
+	}
+	return p.end()
+}
+
+func (p *page) writeApplicationHeading(a verdict.Application) {
+	p.writeMarkup("<h1>{} ", a.Name)
 	if a.State != "" {
 		p.writeVerdictBadge(a)
 	}
 	p.writeMarkup("</h1>")
 	if a.Reason != "" {
-		p.writeMarkup(`<p class="note warn">{} <span class="soft">{}</span></p>`,
-			words.Sentence(words.Capital(a.Reason)), a.Remedy)
+		p.writeMarkup(`<p class="note warn">{}`, words.Sentence(words.Capital(a.Reason)))
+		if a.Remedy != "" { // Only the overview's findings take into account what can be done now.
+			p.writeMarkup(` <a href=".">The overview</a> says what to do.`)
+		}
+		p.writeMarkup("</p>")
 	}
 	if a.Drills.Result != "" {
 		p.writeMarkup(`<p class="soft">{}</p>`, words.Sentence(words.Capital(p.drillText(a.Drills))))
 	}
 	p.warnOfUnassignedSources()
-	if len(backups) == 0 {
-		p.writeMarkup(`<p class="note">No readable backup contains this application.</p>`)
-		return p.end()
+}
+
+// writeBackupMenu writes the menu of an application's backups. Its entries are links, because a form's field could show
+// another backup than the rest of the page. shown may be nil.
+func (p *page) writeBackupMenu(a verdict.Application, backups []*state.Backup, shown *state.Backup) {
+	label := func(b *state.Backup) string {
+		return p.formatTime(b.Taken()) + " · " + shortID(b.ID) + backupCaveat(a, b)
 	}
-	id = cmp.Or(id, p.bestBackupID(a, backups))
-	b := cmp.Or(lists.Find(backups, func(b *state.Backup) bool { return b.ID == id }), backups[0])
-	p.writeMarkup(`<div class="forms"><form action="application"><input type="hidden" name="name" value="{}">`+
-		`<label>Time <select name="backup">`, name)
-	for _, o := range backups {
-		p.writeMarkup(`<option value="{}"`, o.ID)
-		if o == b {
-			p.writeMarkup(" selected")
-		}
-		p.writeMarkup(">{}</option>", p.formatTime(o.Taken())+" · "+o.ID[strings.LastIndex(o.ID, "-")+1:]+backupCaveat(a, o))
+	if shown == nil {
+		p.writeMarkup(`<details class="menu" open><summary>Choose another backup</summary><ul>`)
+	} else {
+		p.writeMarkup(`<details class="menu"><summary>Backup of <b>{}</b></summary><ul>`, label(shown))
 	}
-	p.writeMarkup(`</select></label><button>Show</button></form>`)
-	p.writeSearchForm(name, "")
-	p.writeMarkup("</div>")
-	if b.Source(name) == nil {
-		p.writeRestoreCommand("Roll the whole application back to this time",
-			cmdline.ApplyRestore(b.ID, "application."+name))
+	for _, b := range backups {
+		p.writeMarkup(`<li><a href="{}" aria-current="{}">{}</a></li>`,
+			pageURL("application", "name", a.Name, "backup", b.ID), strconv.FormatBool(b == shown), label(b))
 	}
-	for _, d := range sourcesOfApplication(a, b) {
-		p.writeSourceCard(b, d)
-	}
-	return p.end()
+	p.writeMarkup("</ul></details>")
 }
 
 // bestBackupID returns the ID of the backup with the best copies of an application, or "" if no backup is usable. backups
-// are those that hold anything of it, newest first.
+// are the application's, newest first.
 func (p *page) bestBackupID(a verdict.Application, backups []*state.Backup) string {
 	chooser := cluster.ChooserWithoutHosts(p.Config, p.Repositories, p.Now)
 	chooser.Backups = chooser.Backups.AcceptingPartialBackups()
-	// Another application's partial backup may hold an image that both use.
 	q := restorepoint.Query{Purpose: restorepoint.UndoLoss}.In(func(b *state.Backup) bool {
-		isListed := slices.ContainsFunc(backups, func(o *state.Backup) bool { return o.ID == b.ID })
-		return isListed && (state.IncludesApplication(b.Only, a.Name) || b.Holds(a.Name))
+		return slices.ContainsFunc(backups, func(o *state.Backup) bool { return o.ID == b.ID })
 	})
 	newest := chooser.Choose(q).Backup
 	if newest == nil {
@@ -114,8 +165,12 @@ func backupCaveat(a verdict.Application, b *state.Backup) string {
 	switch {
 	case b.IsUndo():
 		return " (before a restore)"
+	case len(b.DamagedSources()) > 0:
+		return " (partly damaged)"
 	case statusOfBackup(b) == dayFailed || slices.ContainsFunc(sourcesOfApplication(a, b), isFlawed):
 		return " (suspect)"
+	case b.Kind != state.KindRegular:
+		return " (" + b.Kind + ")"
 	}
 	return ""
 }
@@ -166,9 +221,13 @@ func (p *page) writeSourceCard(b *state.Backup, d state.BackupData) {
 	p.writeMarkup("</section>\n")
 }
 
-// writeSourceRestoreCommand writes the command that restores one source from a backup.
+// writeSourceRestoreCommand writes the command that restores one source from a backup, unless that copy is damaged.
 func (p *page) writeSourceRestoreCommand(purpose string, b *state.Backup, id string) {
-	p.writeRestoreCommand(purpose, b.RestoreOf(id))
+	if b.IsDamaged(id) {
+		p.writeMarkup(`<p class="note bad" role="alert">This copy is damaged. Choose another backup.</p>`)
+		return
+	}
+	p.writeRestoreCommand(purpose+" as of "+p.formatBackupTime(b.ID), b.RestoreOf(id))
 }
 
 // warnOfUnassignedSources warns that the page may omit declared sources, which can't be assigned to applications until

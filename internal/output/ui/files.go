@@ -13,14 +13,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// entriesPerPage is how many files or versions a page shows.
-const entriesPerPage = 200
-
 // writeBreadcrumbs writes the heading for a path in a backup, with a link to each parent directory.
 func (p *page) writeBreadcrumbs(at BackupPath, d *state.BackupData) {
-	owner := cmp.Or(d.Application, d.ID())
-	p.writeMarkup(`<p class="soft"><a href="{}">{}</a>, {}</p><h1 class="trail">`,
-		pageURL("application", "name", owner, "backup", at.BackupID), owner, p.formatBackupTime(at.BackupID))
+	owner := d.ID()
+	if names := applicationsIn(p.backupByID(at.BackupID)); slices.Contains(names, d.Application) {
+		owner = d.Application
+	}
+	p.writeMarkup(`<p class="soft"><a href="{}">{}</a>, <a href="{}">{}</a></p><h1 class="trail">`,
+		pageURL("application", "name", owner, "backup", at.BackupID), owner,
+		backupURL(at.BackupID), p.formatBackupTime(at.BackupID))
 	above, name := BackupPath{BackupID: at.BackupID, SourceID: at.SourceID}, state.UnescapeSourceNameWithoutNode(d.Name)
 	if d.File { // the source is a single file, and has its name
 		at.Path = ""
@@ -43,11 +44,13 @@ func (p *page) writePathRestoreCommand(at BackupPath, d *state.BackupData) {
 		dir, own := path.Join("/", db.Directory), "/"+at.Path
 		return db.Kind != state.SQLite && (state.IsPathWithin(own, dir) || state.IsPathWithin(dir, own))
 	}
+	p.writeWhereToRun()
 	if at.Path == "" || d.File || slices.ContainsFunc(d.Databases, isInServer) {
 		p.writeSourceRestoreCommand("Restore all of "+d.ID(), p.backupByID(at.BackupID), at.SourceID)
 		return
 	}
-	p.writeRestoreCommand("Restore this path", cmdline.ApplyRestore(at.BackupID, at.SourceID).WithFiles(at.Path))
+	p.writeRestoreCommand("Restore this path as of "+p.formatBackupTime(at.BackupID),
+		cmdline.ApplyRestore(at.BackupID, at.SourceID).WithFiles(at.Path))
 }
 
 // directoryListingPage returns one page of a directory's listing, with directories first. number counts from 1.
@@ -55,15 +58,14 @@ func (p *page) directoryListingPage(at BackupPath, d *state.BackupData, files []
 	files = slices.Concat(
 		lists.Filter(files, func(f DirectoryEntry) bool { return f.IsDirectory }),
 		lists.Filter(files, func(f DirectoryEntry) bool { return !f.IsDirectory }))
-	pages := max(1, (len(files)+entriesPerPage-1)/entriesPerPage)
-	number = min(max(number, 1), pages)
-	p.begin(cmp.Or(at.Path, at.SourceID), false)
+	shown, position := paginate(files, number)
+	p.begin(cmp.Or(at.Path, at.SourceID))
 	p.writeBreadcrumbs(at, d)
 	p.writePathRestoreCommand(at, d)
 	p.writeMarkup(`<div class="actions"><span>{}</span><a class="button" href="{}">Download this folder</a></div>`,
 		words.Count(len(files), "entry", "entries"), at.pageURL("folder"))
 	p.beginTable("Name", "Changed?", "Size#")
-	for _, f := range files[(number-1)*entriesPerPage : min(len(files), number*entriesPerPage)] {
+	for _, f := range shown {
 		inner := BackupPath{at.BackupID, at.SourceID, path.Join(at.Path, f.Name)}
 		size := ""
 		switch {
@@ -80,31 +82,14 @@ func (p *page) directoryListingPage(at BackupPath, d *state.BackupData, files []
 		p.writeMarkup(`</td><td class="wide">{}</td><td class="number">{}</td></tr>`+"\n", p.formatTime(f.Modified), size)
 	}
 	p.endTable()
-	if pages > 1 {
-		p.writePagination(at, number, pages)
-	}
+	p.writePagination(at.pageURL("files"), position)
 	return p.end()
-}
-
-func (p *page) writePagination(at BackupPath, number, pages int) {
-	to := func(title string, n int) {
-		if n != number && n >= 1 && n <= pages {
-			p.writeMarkup(`<a class="button" href="{}&amp;page={}">{}</a>`, at.pageURL("files"), strconv.Itoa(n), title)
-		}
-	}
-	p.writeMarkup(`<nav class="actions" aria-label="Pages of this folder"><span>Page {} of {}</span>`,
-		strconv.Itoa(number), strconv.Itoa(pages))
-	to("First", 1)
-	to("Previous", number-1)
-	to("Next", number+1)
-	to("Last", pages)
-	p.writeMarkup("</nav>")
 }
 
 // filePage returns the page of one file. Its versions have a page of their own, because finding them means searching
 // all backups.
 func (p *page) filePage(at BackupPath, d *state.BackupData, f DirectoryEntry, neighbours []DirectoryEntry) string {
-	p.begin(f.Name, false)
+	p.begin(f.Name)
 	p.writeBreadcrumbs(at, d)
 	isLog := func(o DirectoryEntry) bool {
 		return o.Size > 0 && (o.Name == f.Name+"-wal" || o.Name == f.Name+"-journal")
@@ -124,7 +109,7 @@ func (p *page) filePage(at BackupPath, d *state.BackupData, f DirectoryEntry, ne
 
 // missingPathPage returns the page for a path that the backup does not contain.
 func (p *page) missingPathPage(at BackupPath, d *state.BackupData) string {
-	p.begin(at.Path, false)
+	p.begin(at.Path)
 	p.writeBreadcrumbs(at, d)
 	p.writeMarkup(`<p class="note">This backup does not contain this path. <a href="{}">Search the other backups</a>.</p>`,
 		at.pageURL("versions"))
@@ -153,14 +138,21 @@ func (p *page) writeSearchResults(found SearchResult, err error) {
 			strconv.Itoa(len(list)))
 	}
 	p.beginTable("File", "Changed?", "Last backup with it", "Size#")
-	for _, v := range list[:min(len(list), entriesPerPage)] {
+	for i, v := range list[:min(len(list), entriesPerPage)] {
 		to, size, changed := "file", words.Size(v.Size), p.formatTime(v.Modified)
 		if v.IsDirectory {
 			to, size, changed = "files", "folder", ""
 		}
-		p.writeMarkup(`<tr><td><a href="{}">{}</a><small>{}</small></td><td class="wide">{}</td>`+
-			`<td>{}<small>in {} since {}</small></td><td class="number">{}</td></tr>`+"\n", v.pageURL(to), v.Path, v.SourceID,
-			changed, p.formatBackupTime(v.BackupID), words.Count(v.BackupCount, "backup", "backups"),
+		p.writeMarkup(`<tr><td><a href="{}">{}</a>`, v.pageURL(to), v.Path)
+		isVersionAt := func(j int) bool {
+			return j >= 0 && j < len(list) && list[j].SourceID == v.SourceID && list[j].Path == v.Path
+		}
+		if !isVersionAt(i-1) && isVersionAt(i+1) {
+			p.writeMarkup(` <span class="badge">newest</span>`)
+		}
+		p.writeMarkup(`<small>{}</small></td><td class="wide">{}</td>`+
+			`<td>{} · {}<small>in {} since {}</small></td><td class="number">{}</td></tr>`+"\n", v.SourceID,
+			changed, p.formatBackupTime(v.BackupID), shortID(v.BackupID), words.Count(v.BackupCount, "backup", "backups"),
 			p.formatBackupTime(v.FirstBackupID), size)
 	}
 	p.endTable()

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"crypto/sha256"
 	_ "embed" // the style and the script
 	"encoding/base64"
@@ -31,7 +32,7 @@ func contentSecurityPolicy() string {
 		return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 	}
 	return "default-src 'none'; img-src data:; style-src " + hash(pageCSS) + "; script-src " + hash(pageScript) +
-		"; base-uri 'none'; form-action 'self'"
+		"; connect-src 'self'; base-uri 'none'; form-action 'self'"
 }
 
 // page builds one HTML page from an overview of the cluster.
@@ -63,18 +64,15 @@ func replaceControlCharacters(text string) string {
 	}, text)
 }
 
-func (p *page) begin(title string, reloads bool) {
+func (p *page) begin(title string) {
 	p.writeMarkup(
 		`<!DOCTYPE html><html lang="en"><head><meta charset="utf-8"><meta http-equiv="Content-Security-Policy" content="{}">
 <meta name="viewport" content="width=device-width, initial-scale=1"><meta name="referrer" content="no-referrer"><link rel="icon" href="data:,">
 <title>{} · requeen</title>`, contentSecurityPolicy(), title)
-	if reloads {
-		p.writeMarkup(`<meta http-equiv="refresh" content="2">`)
-	}
 	p.writeMarkup("<style>" + pageCSS + `</style></head><body><header><b>requeen</b>`)
 	if !p.omitsPrivateDetails {
-		p.writeMarkup(`<nav aria-label="Pages"><a href=".">{}</a><a href="sheet">If everything is lost</a></nav>`,
-			p.Config.Cluster.Name)
+		p.writeMarkup(`<nav aria-label="Pages"><a href=".">{}</a><a href="backups">Backups</a>`+
+			`<a href="sheet">If everything is lost</a></nav>`, p.Config.Cluster.Name)
 	}
 	p.writeMarkup("</header>\n<main>")
 }
@@ -82,6 +80,12 @@ func (p *page) begin(title string, reloads bool) {
 func (p *page) end() string {
 	p.writeMarkup("</main>\n<script>" + pageScript + "</script></body></html>\n")
 	return p.text.String()
+}
+
+// writeWhereToRun says where the commands that follow find the configuration and the identity.
+func (p *page) writeWhereToRun() {
+	p.writeMarkup(`<p class="soft">Run requeen's commands on <b>{}</b>, in <code>{}</code>.</p>`,
+		cmp.Or(p.Hostname, "the machine that serves this page"), p.Config.Dir)
 }
 
 // writeRestoreCommand writes the command of a restore. If a name has control characters, it writes a note instead.
@@ -106,13 +110,14 @@ func (p *page) writeCommandLine(purpose, line string) {
 	p.writeMarkup(`</code><button type="button" class="copy">Copy</button></div>`)
 }
 
-// beginTable begins a table, which endTable ends. A heading that ends with # marks a column of numbers, and one that
-// ends with ? a column that is hidden on phones.
+// beginTable begins a table, which endTable ends. After a heading, # marks a column of numbers, and ? one that is
+// hidden on phones.
 func (p *page) beginTable(headings ...string) {
 	p.writeMarkup(`<div class="card"><table><thead><tr>`)
 	for _, h := range headings {
-		class := map[byte]string{'#': "number", '?': "wide"}[h[len(h)-1]]
-		p.writeMarkup(`<th scope="col" class="{}">{}</th>`, class, strings.TrimRight(h, "#?"))
+		title := strings.TrimRight(h, "#?")
+		class := map[string]string{"#": "number", "?": "wide", "?#": "wide number"}[h[len(title):]]
+		p.writeMarkup(`<th scope="col" class="{}">{}</th>`, class, title)
 	}
 	p.writeMarkup("</tr></thead><tbody>")
 }
@@ -130,7 +135,7 @@ func (p *page) formatTime(t time.Time) string {
 	if t.IsZero() {
 		return "never"
 	}
-	return t.In(p.Now.Location()).Format("Mon 2 Jan 2006, 15:04")
+	return t.In(p.Now.Location()).Format("Mon 2 Jan 2006, 15:04:05 MST")
 }
 
 func (p *page) formatBackupTime(id string) string {

@@ -22,7 +22,7 @@ func PublicOverviewHTML(o Overview) string {
 }
 
 func (p *page) overviewPage() string {
-	p.begin(p.Config.Cluster.Name, p.Report == nil && p.HostCheckError == nil)
+	p.begin(p.Config.Cluster.Name)
 	p.writeHeadline()
 	p.writeFindings()
 	p.writeApplications()
@@ -40,8 +40,8 @@ func (p *page) writeHeadline() {
 		if p.HostCheckError != nil {
 			p.writeError(p.HostCheckError)
 		} else {
-			p.writeMarkup(`<p class="note" role="status">requeen is checking the hosts. ` +
-				`You can browse the backups in the meantime.</p>`)
+			p.writeMarkup(`<p class="note" role="status" data-pending>requeen is checking the hosts. ` +
+				`You can browse the backups in the meantime.<noscript> Reload this page for the result.</noscript></p>`)
 		}
 		return
 	}
@@ -52,11 +52,8 @@ func (p *page) writeHeadline() {
 	if !isClear && p.Report.Verdict == status.Fine {
 		class = "warn"
 	}
-	protected := lists.Filter(p.Report.Protection, func(a verdict.Application) bool { return a.State == verdict.Protected })
-	p.writeMarkup(`<h1>{} <span class="badge {}">{}</span></h1>`+
-		`<p class="soft">{} of {} protected. The swarm is {}. Checked {}.</p>`,
-		name, class, text, strconv.Itoa(len(protected)), words.Count(len(p.Report.Protection), "application", "applications"),
-		string(p.Report.Condition.Name), p.formatTime(p.Report.ObservedAt)+p.Now.Format(" MST"))
+	p.writeMarkup(`<h1>{} <span class="badge {}">{}</span></h1><p class="soft">{}The swarm is {}. Checked {}.</p>`,
+		name, class, text, p.protectionCounts(), string(p.Report.Condition.Name), p.formatTime(p.Report.ObservedAt))
 	if drills := p.Report.DrillSummary(); drills != "" && !p.omitsPrivateDetails {
 		p.writeMarkup(`<p class="soft">{}</p>`, drills)
 	}
@@ -74,6 +71,28 @@ func (p *page) writeHeadline() {
 		p.Report.ObservedAt.Add(goodFor+2*time.Hour).Format(time.RFC3339))
 }
 
+// isUnownedSource reports whether a verdict is on a source that no known application uses.
+func isUnownedSource(a verdict.Application) bool {
+	kind, _, isID := strings.Cut(a.Name, ".")
+	kinds := []string{state.DataVolume, state.DataDirectory, state.DataImage, state.DataDatabase}
+	return isID && slices.Contains(kinds, kind)
+}
+
+// protectionCounts returns a sentence on the protected applications and one on the other sources, if any are known.
+// Each ends with a space.
+func (p *page) protectionCounts() (text string) {
+	count := func(list []verdict.Application, one, many string) {
+		if len(list) > 0 {
+			protected := lists.Count(list, func(a verdict.Application) bool { return a.State == verdict.Protected })
+			text += strconv.Itoa(protected) + " of " + words.Count(len(list), one, many) + " protected. "
+		}
+	}
+	count(slices.DeleteFunc(slices.Clone(p.Report.Protection), isUnownedSource), "application", "applications")
+	count(lists.Filter(p.Report.Protection, isUnownedSource),
+		"source without a known application", "sources without a known application")
+	return text
+}
+
 func (p *page) writeFindings() {
 	if p.Report == nil {
 		return
@@ -82,7 +101,15 @@ func (p *page) writeFindings() {
 	if p.omitsPrivateDetails {
 		notes = lists.Filter(notes, func(f status.Finding) bool { return f.Code == diag.SourcesDamaged })
 	}
-	for _, f := range slices.Concat(problems, notes) {
+	findings := slices.Concat(problems, notes)
+	hasCommand := func(f status.Finding) bool {
+		_, command, _ := words.CutSuggestedCommand(f.Remedy)
+		return command != ""
+	}
+	if !p.omitsPrivateDetails && slices.ContainsFunc(findings, hasCommand) {
+		p.writeWhereToRun()
+	}
+	for _, f := range findings {
 		if p.omitsPrivateDetails {
 			f.Text, f.Remedy = titleOfCode(f.Code)+".", "For details: requeen status"
 		}
@@ -122,8 +149,15 @@ func (p *page) writeApplications() {
 		return slices.Index(verdict.States, a.State) - slices.Index(verdict.States, b.State)
 	})
 	p.writeMarkup("<h2>Applications</h2>")
+	if len(list) == 0 && len(backups) == 0 && p.Report != nil {
+		p.writeMarkup(`<p class="soft">No application is known from the swarm or from a backup.</p>`)
+	}
 	if len(list) > 0 {
-		p.beginTable("Application", "Verdict", "Last good backup", "Size#")
+		heading := "Application"
+		if slices.ContainsFunc(list, isUnownedSource) {
+			heading = "Application or source"
+		}
+		p.beginTable(heading, "Verdict", "Last good backup", "Size?#")
 		for _, a := range list {
 			p.writeApplicationRow(a)
 		}
@@ -163,7 +197,7 @@ func (p *page) writeApplicationRow(a verdict.Application) {
 	} else if !a.AsOf.IsZero() {
 		age = words.ShortSpan(p.Now.Sub(a.AsOf)) + " ago"
 	}
-	p.writeMarkup(`</td><td>{}</td><td class="number">{}</td></tr>`+"\n", age, words.Size(a.Bytes))
+	p.writeMarkup(`</td><td>{}</td><td class="wide number">{}</td></tr>`+"\n", age, words.Size(a.Bytes))
 }
 
 // drillText describes the results of an application's drills. The public page gives dates instead of ages, and omits
@@ -193,7 +227,7 @@ func (p *page) writeNodes() {
 		return
 	}
 	p.writeMarkup("<h2>Nodes</h2>")
-	p.beginTable("Node", "Role", "State", "Docker?", "Free disk#")
+	p.beginTable("Node", "Role?", "State", "Docker?", "Free disk#")
 	for _, n := range p.Report.Nodes {
 		class, free := "good", "unknown"
 		if !n.Fine || n.Unseen() {
@@ -205,7 +239,7 @@ func (p *page) writeNodes() {
 		if p.omitsPrivateDetails {
 			n.EngineVersion = "–"
 		}
-		p.writeMarkup(`<tr><td>{}</td><td>{}</td><td><span class="badge {}">{}</span></td>`+
+		p.writeMarkup(`<tr><td>{}</td><td class="wide">{}</td><td><span class="badge {}">{}</span></td>`+
 			`<td class="wide">{}</td><td class="number">{}</td></tr>`+"\n",
 			n.Name, n.Role, class, string(n.State), n.EngineVersion, free)
 	}

@@ -26,6 +26,12 @@ type authorizedRequest struct {
 
 func (r *authorizedRequest) queryValue(name string) string { return r.URL.Query().Get(name) }
 
+// pageNumber returns the requested page of a list, or 0 if the request names none.
+func (r *authorizedRequest) pageNumber() int {
+	number, _ := strconv.Atoi(r.queryValue("page"))
+	return number
+}
+
 func (r *authorizedRequest) serve(name string) {
 	r.page = &page{Overview: r.store.Overview(r.Context(), name == "")}
 	switch name {
@@ -35,6 +41,10 @@ func (r *authorizedRequest) serve(name string) {
 		r.respondHTML(http.StatusOK, r.page.recoverySheetPage())
 	case "application":
 		r.respondHTML(http.StatusOK, r.page.applicationPage(r.queryValue("name"), r.queryValue("backup")))
+	case "backups":
+		r.respondHTML(http.StatusOK, r.page.backupListPage(r.queryValue("day"), r.pageNumber()))
+	case "backup":
+		r.respondHTML(http.StatusOK, r.page.backupPage(r.queryValue("id")))
 	case "search":
 		r.serveSearch()
 	case "tables":
@@ -55,7 +65,7 @@ func (r *authorizedRequest) respondHTML(code int, document string) {
 }
 
 func (r *authorizedRequest) respondError(code int, err error) {
-	r.page.begin("Error", false)
+	r.page.begin("Error")
 	r.page.writeError(err)
 	r.respondHTML(code, r.page.end())
 }
@@ -79,7 +89,7 @@ func (r *authorizedRequest) serveBackupPath(name string) {
 	case "folder":
 		r.serveDownload(base+".tar", func(to io.Writer) error { return r.store.WriteFolder(r.Context(), at, to) })
 	case "versions":
-		r.page.begin(base, false)
+		r.page.begin(base)
 		r.page.writeMarkup("<h1>Versions of {}</h1>", base)
 		r.page.writeSearchResults(r.store.Find(r.Context(),
 			FileSearchQuery{SourceIDs: []string{at.SourceID}, ExactPath: at.Path}))
@@ -102,8 +112,7 @@ func (r *authorizedRequest) serveDirectory(at BackupPath, d *state.BackupData) {
 		at.Path = files[0].Name
 		r.respondHTML(http.StatusOK, r.page.filePage(at, d, files[0], nil))
 	default:
-		number, _ := strconv.Atoi(r.queryValue("page"))
-		r.respondHTML(http.StatusOK, r.page.directoryListingPage(at, d, files, number))
+		r.respondHTML(http.StatusOK, r.page.directoryListingPage(at, d, files, r.pageNumber()))
 	}
 }
 
@@ -128,7 +137,7 @@ func (r *authorizedRequest) serveSearch() {
 			q.SourceIDs = lists.AppendIfAbsent(q.SourceIDs, d.ID())
 		}
 	}
-	p.begin("Search", false)
+	p.begin("Search")
 	p.writeMarkup(`<h1>Search in all backups of <a href="{}">{}</a></h1><div class="forms">`,
 		pageURL("application", "name", name), name)
 	p.writeSearchForm(name, q.NameSubstring)

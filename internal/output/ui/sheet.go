@@ -22,7 +22,7 @@ var credentialTextByURLScheme = map[string]string{
 // variables, but shows none of their values.
 func (p *page) recoverySheetPage() string {
 	cfg := p.Config
-	p.begin("If everything is lost", false)
+	p.begin("If everything is lost")
 	p.writeMarkup(`<h1>If all of {} is lost</h1><p class="soft">As of {}. This page contains no secrets. `+
 		`Keep a copy somewhere that survives the loss of the servers. `+
 		`<button type="button" class="print">Print</button></p>`,

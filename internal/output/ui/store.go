@@ -44,6 +44,7 @@ type Overview struct {
 	Report         *status.Report     // nil while the hosts are being checked, or if the check has failed
 	HostCheckError error              // why the check of the hosts has failed
 	Now            time.Time          // in the reader's time zone
+	Hostname       string             // of the machine that serves the pages; "" if unknown
 	Invocation     cmdline.Invocation // the flags that the commands on the pages repeat
 }
 
@@ -87,7 +88,7 @@ func (o Overview) distinctBackupsNewestFirst() []*state.Backup {
 	byID := map[string]*state.Backup{}
 	for _, r := range o.Repositories {
 		for i := range r.Backups {
-			if b := &r.Backups[i]; byID[b.ID] == nil || isDamaged(byID[b.ID]) {
+			if b := &r.Backups[i]; isBetterCopy(b, byID[b.ID]) {
 				byID[b.ID] = b
 			}
 		}
@@ -95,6 +96,14 @@ func (o Overview) distinctBackupsNewestFirst() []*state.Backup {
 	ids := slices.Sorted(maps.Keys(byID))
 	slices.Reverse(ids)
 	return lists.Map(ids, func(id string) *state.Backup { return byID[id] })
+}
+
+// isBetterCopy reports whether a copy of a backup has less damage than another, which may be nil.
+func isBetterCopy(b, other *state.Backup) bool {
+	if other == nil || isDamaged(other) {
+		return true
+	}
+	return !isDamaged(b) && len(b.DamagedSources()) < len(other.DamagedSources())
 }
 
 func isDamaged(b *state.Backup) bool { return b.Problem != nil || b.StoredDamaged() }

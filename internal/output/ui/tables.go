@@ -14,8 +14,9 @@ func (r *authorizedRequest) serveDatabaseTables() {
 		r.respondError(http.StatusBadGateway, err)
 		return
 	}
-	p.begin(at.SourceID, false)
+	p.begin(at.SourceID)
 	p.writeMarkup(`<h1>{} <span class="soft">{}</span></h1>`, at.SourceID, p.formatBackupTime(at.BackupID))
+	p.writeWhereToRun()
 	for _, c := range contents {
 		p.writeMarkup(`<h2>{} <span class="soft">{}</span></h2>`, c.Words(), c.Summary())
 		p.beginTable("Table", "Rows#")

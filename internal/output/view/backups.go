@@ -59,6 +59,9 @@ func sizeCell(b state.Backup) string {
 	return words.Size(b.Added())
 }
 
+// BackupState returns the state of a backup in the words of "requeen backup list".
+func BackupState(b state.Backup) string { return pinnedState(b, false) }
+
 func backupState(b state.Backup, verbose bool) string {
 	switch {
 	case b.Problem != nil && b.Problem.Code == diag.BackupNotSigned:
