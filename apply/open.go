@@ -316,7 +316,7 @@ type NotApprovedError struct {
 // Diagnostic returns the error as a diagnostic with a remedy.
 func (e *NotApprovedError) Diagnostic() diag.Diagnostic {
 	d := diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved,
-		Summary: "Some destructive steps are not approved",
+		Summary: "Some steps need an approval that was not given",
 		Detail:  "Missing: " + strings.Join(e.Missing, ", ") + ". Nothing was changed.",
 		Remedy: "Review the plan. Then approve these steps with " + cmdline.Approve(e.Missing...) +
 			", or the whole plan with -digest."}

@@ -141,6 +141,12 @@ func (l *loader) spoil(name string) {
 
 // parse gives what could be made of a file, and notes when that is not all.
 func (l *loader) parse(name string, data []byte) *hclsyntax.Body {
+	if text := bytes.TrimSpace(data); bytes.ContainsRune(text, '\r') && !bytes.ContainsRune(text, '\n') {
+		l.spoil(name) // A comment would take the rest of the file.
+		l.errFile(name, "Lines end in CR", name+" has carriage returns between its lines, but no line feeds.",
+			"Store the file with LF or CRLF line ends.")
+		return &hclsyntax.Body{}
+	}
 	if at, deep := tooDeep(name, data); deep {
 		l.spoil(name)
 		l.err(at, "Brackets nested too deeply", fmt.Sprintf("More than %d brackets are open here.", maxNesting), "Close the open brackets, or use locals.")

@@ -9,6 +9,14 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
+func TestCarriageReturnsAloneAreNamed(t *testing.T) {
+	text := strings.ReplaceAll("# A comment\n"+least, "\n", "\r")
+	_, ds := Load(writeFiles(t, oneFile(text)), Options{})
+	if len(ds) != 1 || ds[0].Summary != "Lines end in CR" {
+		t.Errorf("%v", ds)
+	}
+}
+
 // TestTextsOfWindows: a configuration and its scripts mean the same, and have one digest, whichever
 // editor or checkout has saved them.
 func TestTextsOfWindows(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state/walchain"
 )
 
@@ -54,6 +55,21 @@ func (s Step) Replays() []Replay {
 		return nil
 	}
 	return s.DataRestore.Replays
+}
+
+// TargetWords returns a replay's target in its own zone, with its seconds and any fraction of them.
+func TargetWords(at time.Time) string { return at.Format("2006-01-02 15:04:05.999999 MST") }
+
+// RestoredTimeWords returns the time that a source is restored to. It is as exact as the replays that lead to it, and to
+// the minute if there are none.
+func RestoredTimeWords(at time.Time, replays []Replay) string {
+	switch {
+	case len(replays) == 0:
+		return words.Time(at)
+	case replays[0].Target.IsZero():
+		return words.Second(at.UTC())
+	}
+	return TargetWords(at.UTC())
 }
 
 // ReplayTarget returns the time to which the plan restores its databases, or the zero time if it names none.

@@ -126,7 +126,11 @@ func (t *task) noteOldTimeline(server, cause string) {
 }
 
 func (t *task) noteNewTimeline(server string, timeline ports.StartedTimeline) {
-	t.Note(t.Step, "%s continues on timeline %d", server, timeline.Number)
+	if _, into := state.SplitSourceAndRestoreTarget(RestoredSourceID(t.Step)); into != "" {
+		t.Note(t.Step, "The copy of %s in %s has its own timeline, %d", server, into, timeline.Number)
+	} else {
+		t.Note(t.Step, "%s continues on timeline %d", server, timeline.Number)
+	}
 	for _, m := range timeline.Unsearched {
 		t.Note(t.Step, "%s could not be searched for earlier timelines of %s: %s. If its WAL archive already has "+
 			"%08X.history, point archive_command at an empty archive",

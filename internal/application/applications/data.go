@@ -289,7 +289,10 @@ func (f *sourceFinder) addBindMountSource(n *Node, b bindMount) *Source {
 	s.IsFile = p.Kind == state.PathFile
 	s.setPathDetails(n, p)
 	s.UnreadableReason = cmp.Or(n.dataRootExclusionReason(b.path), n.dataRootExclusionReason(p.Real))
-	if p.Kind == "" {
+	switch {
+	case strings.ContainsAny(b.path, "\n\r"):
+		s.UnreadableReason = "its path contains a line break, so rename or exclude it"
+	case p.Kind == "":
 		s.UnreadableReason = n.Name + " gives no answer for that path"
 	}
 	s.addUser(b.user)

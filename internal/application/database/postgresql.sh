@@ -196,7 +196,18 @@ drill() {
 	[ -n "$dumps" ] || return 0
 	[ -n "$database" ] || { pg_dumpall -w; return; }
 	is_among "$(postgresql_answers)"
-	PGDATABASE=$database pg_dump -w ${table:+"--table=$table"}
+	[ -z "$table" ] || exact=$(exact_table) || exit
+	PGDATABASE=$database pg_dump -w ${table:+"--table=${exact:-$table}"}
+}
+
+# exact_table prints the quoted name of the table that has exactly the requested name, if any. pg_dump folds other names
+# to lower case, and takes them as patterns.
+exact_table() {
+	printf '%s\n' "select format('%I.%I', nspname, relname) from pg_class c join pg_namespace n on n.oid = relnamespace
+		where relkind in ('r', 'p', 'v', 'm', 'f', 'S')
+		and (nspname || '.' || relname = :'name' or relname::text = :'name' and pg_table_is_visible(c.oid))
+		order by nspname || '.' || relname = :'name' desc limit 1" |
+		PGDATABASE=$database psql -XAtw -v ON_ERROR_STOP=1 -v name="$table" -f -
 }
 
 # A partition counts as a part of its table, since old ones are dropped on purpose.

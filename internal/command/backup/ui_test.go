@@ -23,12 +23,15 @@ import (
 const needleBytes = "volume-uploads/_data/" + year.Needle
 
 // servedPage serves a real repository of a cluster whose host is lost, and returns the page's address.
-func servedPage(t *testing.T) string {
+func servedPage(t *testing.T) string { return servedPageWithSSH(t, "/bin/false") }
+
+// servedPageWithSSH is servedPage with a program in place of ssh.
+func servedPageWithSSH(t *testing.T, ssh string) string {
 	t.Helper()
 	y := &year.Year{Dir: t.TempDir(), Files: 5, Nights: 2}
 	config := fmt.Sprintf("cluster %q {}\nnode \"m1\" {\naddress = \"127.0.0.1\"\nrole = \"manager\"\n}\nrepository \"local\" {\nurl = \"file://%s/repository\"\nplaintext = true\n}\n", year.Cluster, y.Dir)
 	bin := filepath.Join(y.Dir, "bin")
-	for _, err := range []error{y.Make(t.Context()), os.WriteFile(filepath.Join(y.Dir, "year.rq.hcl"), []byte(config), 0o600), os.Mkdir(bin, 0o700), os.Symlink("/bin/false", filepath.Join(bin, "ssh"))} {
+	for _, err := range []error{y.Make(t.Context()), os.WriteFile(filepath.Join(y.Dir, "year.rq.hcl"), []byte(config), 0o600), os.Mkdir(bin, 0o700), os.Symlink(ssh, filepath.Join(bin, "ssh"))} {
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -138,6 +138,14 @@ func TestNodes(t *testing.T) {
 				t.Errorf("%+v", n)
 			}
 		}, ""},
+		"a label that can't be declared": {func(in *initialize.Input) {
+			in.Swarm.Nodes[1].Labels = map[string]string{"my rack": "a"}
+			in.Swarm.Nodes[2].Labels = map[string]string{"my\track": "a"}
+		}, func(t *testing.T, made initialize.Adopted) {
+			if m2, w1 := node(t, made, "m2"), node(t, made, "w1"); m2.Labels["my rack"] != "a" || w1.Labels != nil {
+				t.Errorf("m2 has %v, and w1 %v", m2.Labels, w1.Labels)
+			}
+		}, ""},
 		"an address that says nothing": {func(in *initialize.Input) { in.Swarm.Nodes[2].Addr = "0.0.0.0" }, func(t *testing.T, made initialize.Adopted) {
 			if n := node(t, made, "w1"); n.Address != "10.0.0.13" {
 				t.Errorf("%+v", n)
@@ -184,7 +192,7 @@ func TestRoundTrip(t *testing.T) {
 		for i := range s.Nodes {
 			n := &s.Nodes[i]
 			n.Availability = rapid.SampledFrom([]string{"active", "pause", "drain"}).Draw(r, "availability")
-			n.Labels = rapid.MapOfN(rapid.StringMatching(`[a-z][a-z.-]{0,8}`), rapid.StringMatching(`[ -~]{0,12}|\$\{x\}|%\{if\}|ü"\\`), 0, 3).Draw(r, "labels")
+			n.Labels = rapid.MapOfN(rapid.StringMatching(`[a-z][a-z. -]{0,8}`), rapid.StringMatching(`[ -~]{0,12}|\$\{x\}|%\{if\}|ü"\\`), 0, 3).Draw(r, "labels")
 		}
 		made := initialize.Config(in)
 		text, err := schema.Source(made.Config, schema.SourceOptions{Comments: made.Comments})

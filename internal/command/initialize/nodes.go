@@ -126,6 +126,12 @@ func (m *maker) labels(name string, n state.SwarmNode) map[string]string {
 			return nil
 		}
 	}
+	for key, value := range n.Labels {
+		if !schema.CanDeclareLabel(key, value) {
+			m.comment("node "+name, "Its labels are left as they are: one of them has a character that can't be declared.")
+			return nil
+		}
+	}
 	labels := map[string]string{}
 	maps.Copy(labels, n.Labels)
 	return labels

@@ -107,7 +107,7 @@ func backupDetails(r *status.Report, b status.Backup, all bool) (details []strin
 		}
 	}
 	for _, p := range b.PointInTime {
-		details = append(details, describeWindows(r, p))
+		details = append(details, describeWindows(r, p, all))
 	}
 	return details
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/requeen/requeen/internal/state/walchain"
 )
 
-// describeWindows returns a line on the times to which a database can be restored.
-func describeWindows(r *status.Report, p status.PointInTime) string {
+// describeWindows returns a line on the times to which a database can be restored. Unless all is set, it only counts
+// the windows before the newest.
+func describeWindows(r *status.Report, p status.PointInTime, all bool) string {
 	switch {
 	case p.IsUnknown:
 		return p.Database + ": its stored WAL can't be listed"
@@ -20,11 +21,15 @@ func describeWindows(r *status.Report, p status.PointInTime) string {
 	case len(p.Windows) == 0:
 		return p.Database + ": no WAL is stored after a backup yet"
 	}
-	spans := lists.Map(p.Windows, func(w walchain.Window) string {
+	shown, earlier := p.Windows, ""
+	if count := len(shown) - 1; count > 0 && !all {
+		shown, earlier = shown[count:], ", and in "+words.Count(count, "earlier window", "earlier windows")
+	}
+	spans := lists.Map(shown, func(w walchain.Window) string {
 		return "from " + words.Second(w.From.UTC()) + " to " + words.Second(w.To.UTC())
 	})
 	return p.Database + " can be restored to any second " + strings.Join(spans, ", and ") +
-		" (" + since(r, p.Windows[len(p.Windows)-1].To) + ")"
+		" (" + since(r, p.Windows[len(p.Windows)-1].To) + ")" + earlier
 }
 
 // windows writes the newest window of each database.

@@ -367,7 +367,7 @@ func (r *Result) setRestoredOutcome(list []restoreStep) {
 	r.Outcome, r.IsCausedByChanges, r.Data = document.Restored, true, restoredSourceIDs(list)
 	step, when := list[0].step, ""
 	if step.Origin != nil {
-		when = " as of " + words.Time(step.Origin.TakenAt)
+		when = " as of " + document.RestoredTimeWords(step.Origin.TakenAt, step.Replays())
 	}
 	if len(r.After) == 0 { // The plan creates the service.
 		r.After = lists.SortedUnique(lists.Map(list, func(o restoreStep) string { return o.nodeName }))

@@ -189,8 +189,11 @@ func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplac
 	if n := cmp.Or(unplanned, lists.Find(inactive, j.isInactiveAsDeclared)); n != nil {
 		cause, remedy = j.describeUnavailableNode(n)
 		f.awaitsDrainedOrPausedNode = isDrainedOrPaused(n.Availability)
-		if n.Down() && !j.isInactiveAsDeclared(n) {
+		switch current := j.st.NodeInMaintenance(); {
+		case n.Down() && !j.isInactiveAsDeclared(n):
 			f.AwaitedHost = cmp.Or(j.ReplacementNameByLostID[n.ID], j.nodeName(n))
+		case current != nil && current.NodeID == n.ID:
+			f.GiveUp = "" // The service returns when the maintenance is finished or cancelled.
 		}
 	}
 	if pins, now := j.constraintsOnLostNodes(a); len(pins) > 0 {

@@ -197,7 +197,11 @@ func (f Finding) Text() string {
 		text += ": " + f.Cause
 	}
 	if text = words.Sentence(text); f.Blame() == Requeen && f.State != Stopped {
-		text += " requeen has " + f.Debt.Action + " it, and it has not run as planned since."
+		action := f.Debt.Action
+		if action == state.ActionRestarted && f.awaitsDrainedOrPausedNode { // The restart has not got beyond the stop.
+			action = state.ActionStopped
+		}
+		text += " requeen has " + action + " it, and it has not run as planned since."
 	}
 	return text
 }

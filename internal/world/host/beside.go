@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -19,12 +20,18 @@ func (h *Host) Beside(ctx context.Context, machineID, place string, dirs []strin
 	return names[place], err
 }
 
-// BesideEach is Beside for several places, by place.
+func hasLineBreak(p string) bool { return strings.ContainsAny(p, "\x00\n\r") }
+
+// BesideEach is Beside for several places, by place. The host can't be asked about a directory with a line break in its
+// path, so that keeps its name.
 func (h *Host) BesideEach(ctx context.Context, machineID string, places, dirs []string) (map[string]map[string]string, error) {
-	all := slices.Concat(places, dirs)
+	if machineID == "" {
+		return nil, errors.New("host: no machine ID was given")
+	}
+	all := slices.Concat(places, slices.DeleteFunc(slices.Clone(dirs), hasLineBreak))
 	for _, p := range all {
-		if machineID == "" || !path.IsAbs(p) || strings.ContainsAny(p, "\x00\n\r") {
-			return nil, fmt.Errorf("host: %q is not an absolute path without line breaks, or no machine ID was given", p)
+		if !path.IsAbs(p) || hasLineBreak(p) {
+			return nil, fmt.Errorf("host: %q is not an absolute path without line breaks", p)
 		}
 	}
 	out, err := h.Output(ctx, ssh.Command{Script: scripts.PrintAncestorInodes, Args: []string{machineID}, Stdin: strings.NewReader(strings.Join(all, "\n") + "\n"), Root: true})
@@ -44,7 +51,10 @@ func (h *Host) BesideEach(ctx context.Context, machineID string, places, dirs []
 	for _, place := range places {
 		names[place] = map[string]string{}
 		for _, dir := range dirs {
-			names[place][dir] = beside(place, chains[place], chains[dir])
+			names[place][dir] = dir
+			if !hasLineBreak(dir) {
+				names[place][dir] = beside(place, chains[place], chains[dir])
+			}
 		}
 	}
 	return names, nil

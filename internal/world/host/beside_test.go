@@ -24,11 +24,11 @@ func TestBeside(t *testing.T) {
 	if err := errors.Join(os.Symlink(disk, data), os.Symlink(data+"/pg/base", f.path("a base"))); err != nil {
 		t.Fatal(err)
 	}
-	dirs := []string{data + "/pg", data + "/pg/base", f.path("a base"), data, disk, f.dir, f.path("data2/pg"), disk + "/pg/gone", disk + "/pg2"}
+	dirs := []string{data + "/pg", data + "/pg/base", f.path("a base"), data, disk, f.dir, f.path("data2/pg"), disk + "/pg/gone", disk + "/pg2", disk + "/two\nlines"}
 	for _, place := range []string{disk + "/pg", data + "/pg"} {
 		above := filepath.Dir(place)
 		want := map[string]string{dirs[0]: place, dirs[1]: place + "/base", dirs[2]: place + "/base", dirs[3]: above, dirs[4]: above,
-			dirs[6]: dirs[6], dirs[7]: place + "/gone", dirs[8]: dirs[8], f.dir: filepath.Dir(filepath.Dir(above))}
+			dirs[6]: dirs[6], dirs[7]: place + "/gone", dirs[8]: dirs[8], dirs[9]: dirs[9], f.dir: filepath.Dir(filepath.Dir(above))}
 		if place == data+"/pg" {
 			want[f.dir] = filepath.Dir(f.dir) // as far above as it really is
 		}

@@ -157,7 +157,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	case displaced != "":
 		p.AddHazard(diag.DataReplaced, id, d.Destination.Node,
 			"The current data of %s is replaced by the data from %s ago (%s). %s",
-			where, words.Span(p.In.Now.Sub(asOf)), words.Time(asOf), displaced)
+			where, words.Span(p.In.Now.Sub(asOf)), document.RestoredTimeWords(asOf, replays), displaced)
 	case gone:
 		p.finder.WarnOfOtherBranch(r.From.Backup, other)
 	case r.ReplacesExistingData:
@@ -167,7 +167,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 		}
 		p.AddHazard(diag.DataReplaced, id, d.Destination.Node,
 			"The current data of %s on %s is replaced by %s %s ago (%s). It is moved aside, not deleted%s",
-			where, d.Destination.Node, those, words.Span(p.In.Now.Sub(asOf)), words.Time(asOf), unseen)
+			where, d.Destination.Node, those, words.Span(p.In.Now.Sub(asOf)), document.RestoredTimeWords(asOf, replays), unseen)
 	case d.BackupRecord.Shared: // A share outlives the hosts, so its data is newer than any backup.
 		p.AddHazard(diag.DataKept, id, d.Destination.Node, "If the share %s holds any data, that data is kept and "+
 			"nothing is restored", where)

@@ -336,7 +336,14 @@ func (p *Planner) AddAdaptServicesStep(r Restore, only []string) {
 				Remedy: diag.Remedy(diag.ServiceAdapted),
 			}
 			if changesConstraints := DescribeAdaptation(a, r.Target, nil) != ""; changesConstraints {
+				if slices.Contains(work.Images, a.Image) {
+					h.Remedy = "Change the constraints, but not the image, in the stack file or panel that deploys the " +
+						"service. Otherwise the next deployment undoes them."
+				}
 				h = h.AsTask(document.TaskRequired)
+			} else {
+				h.Remedy = "Leave the stack file as it is. That tag exists only on the nodes, and the next deployment " +
+					"replaces it."
 			}
 			hazards = append(hazards, h)
 		}
@@ -464,7 +471,8 @@ func DescribeAdaptation(a *state.Application, to *TargetSwarm, images []string) 
 	}
 	if slices.Contains(images, a.Image) {
 		changes = append(changes,
-			fmt.Sprintf("the image %s, because an image loses its digest when it is loaded", state.TagForRestoredImage(a.Image)))
+			fmt.Sprintf("the local tag %s for its image, because an image loses its digest when it is loaded",
+				state.TagForRestoredImage(a.Image)))
 	}
 	if len(changes) == 0 {
 		return ""

@@ -106,7 +106,8 @@ func (p *Planner) warnOfOlderSources(owner string, moments []restoredMoment) {
 	oldest := slices.MinFunc(older, byTime)
 	hazard := document.Hazard{Code: diag.OtherDataOlder, Remedy: diag.Remedy(diag.OtherDataOlder),
 		Text: fmt.Sprintf("The data of %s is restored from different times. %s is as of %s, and %s %s up to %s older.",
-			owner, newest.part(), words.Time(newest.at), words.Some(lists.Map(older, restoredMoment.part)),
+			owner, newest.part(), document.RestoredTimeWords(newest.at, newest.step.Replays()),
+			words.Some(lists.Map(older, restoredMoment.part)),
 			words.Plural(len(older), "is", "are"), words.Span(newest.at.Sub(oldest.at)))}
 	if newest.isReplayed() { // Otherwise the older copy has its own hazard, which asks for any approval.
 		hazard.Step, hazard.Node = newest.step.ID, newest.step.Node

@@ -78,9 +78,9 @@ func (p Planner) AddStoreStep(replay document.Replay) {
 
 // inBothZones returns a time in UTC, followed by the local time if that differs.
 func (p Planner) inBothZones(at time.Time) string {
-	text, local := words.Second(at.UTC()), at.In(cmp.Or(p.In.Zone, time.UTC))
+	text, local := document.TargetWords(at.UTC()), at.In(cmp.Or(p.In.Zone, time.UTC))
 	if _, offset := local.Zone(); offset != 0 {
-		text += " (" + words.Second(local) + " local time)"
+		text += " (" + document.TargetWords(local) + " local time)"
 	}
 	return text
 }
@@ -106,8 +106,12 @@ func (p Planner) Describe(replay document.Replay, backup string, held state.Back
 		return fmt.Sprintf("Replays all stored WAL of %s %s. That WAL can't be listed now, and the step fails unless it can be then.",
 			replay.Database, onBase)
 	}
-	return fmt.Sprintf("Replays all stored WAL of %s %s, up to %s. Any commits of the last %s are lost.",
-		replay.Database, onBase, p.inBothZones(replay.StoredUntil), words.Span(p.In.Now.Sub(replay.StoredUntil)))
+	missed := "Any commits of the last %s are lost."
+	if GoesElsewhere(held) || p.In.Config.IsCopy() {
+		missed = "The copy lacks any commits of the last %s."
+	}
+	return fmt.Sprintf("Replays all stored WAL of %s %s, up to %s. "+missed, replay.Database, onBase,
+		p.inBothZones(replay.StoredUntil.Truncate(time.Second)), words.Span(p.In.Now.Sub(replay.StoredUntil)))
 }
 
 // restoreCommand returns the command that plans the restore of a database to a time. all lists the databases with
@@ -214,7 +218,7 @@ func (p Planner) RefuseTime(goal cluster.Goal, database string, target time.Time
 	reason := fmt.Sprintf("%s can't be restored to %s.", database, p.inBothZones(target))
 	switch {
 	case target.After(p.In.Now):
-		reason += " That time is in the future: it is now " + p.inBothZones(p.In.Now) + "."
+		reason += " That time is in the future: it is now " + p.inBothZones(p.In.Now.Truncate(time.Second)) + "."
 	case len(archive.Unlisted) > 0:
 		reason += " The WAL in repository " + words.List(words.Quoted(archive.Unlisted)) + " can't be listed now."
 	case slices.ContainsFunc(windows, func(w walchain.Window) bool { return w.Contains(target) }):
