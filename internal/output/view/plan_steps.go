@@ -120,11 +120,20 @@ func (v planView) postPlanStepRow(s postPlanStep) layout.Row {
 	return layout.Row{Cells: []string{v.numberedStepLabel(s.number, string(s.kind)), s.nodes, s.action}, Details: details}
 }
 
+// describeStepNumbers says which numbers a row of several steps stands for. Other rows' steps may lie in between.
+func describeStepNumbers(group []document.Step) string {
+	first, last := group[0].ID, group[len(group)-1].ID
+	if last-first+1 == len(group) {
+		return fmt.Sprintf("steps %d-%d", first, last)
+	}
+	return fmt.Sprintf("%d of steps %d-%d", len(group), first, last)
+}
+
 func (v planView) stepRow(group []document.Step) layout.Row {
 	step, title, risk := group[0], v.groupTitle(group), v.displayedRisk(group[0])
 	var remarks []string
 	if len(group) > 1 {
-		remarks = append(remarks, words.Count(len(group), "step", "steps"))
+		remarks = append(remarks, describeStepNumbers(group))
 	}
 	if risk != document.Safe {
 		remarks = append(remarks, string(risk))

@@ -91,7 +91,7 @@ func TestGroupedSourcesKeepTheirDifferences(t *testing.T) {
 	}
 	text := unwrapped(planText(view.Screen{}, p))
 	for _, want := range []string{
-		"restore 45 volumes (45 steps, destructive)", "+ 20 directories and 20 images", "~ volume.app01_db replaced on m1, from w1",
+		"restore 45 volumes (45 of steps 27-90, destructive)", "+ 20 directories and 20 images", "~ volume.app01_db replaced on m1, from w1",
 		"20250101T000000Z-0a1b2c", "old one aside (destructive)", "They are moved aside, not deleted.", "[RQ135]", " and volume.app20_uploads1.",
 		`The current data of volume "app17_state1" on m1 are replaced. What an earlier restore set aside is deleted.`,
 	} {

@@ -214,7 +214,7 @@ func TestMarkdownIsBounded(t *testing.T) {
 // the others.
 func boundedButWhole(t *testing.T, text string) {
 	t.Helper()
-	for _, want := range []string{"(5 steps, destructive)", "(10 steps, interrupts)", "It is gone with x.",
+	for _, want := range []string{"(5 of steps 8-408, destructive)", "(10 of steps 4-454, interrupts)", "It is gone with x.",
 		"500 steps, 10 interrupting, 5 destructive, 1 unsolved problem.", "requeen show -verbose FILE"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing:\n%s", want, text)
