@@ -11,8 +11,10 @@ func newUICommand(a *app) *cobra.Command {
 		Use:   "ui",
 		Short: "Browse the applications, their backups and their files in a web page",
 		Long: `Serves a web page on this machine, and opens the browser. It shows the applications, the
-backup runs and the nodes. You can browse, search and download files, and copy the command
-that restores them. Run it on a machine that has the identity.
+backup runs with their contents, and the nodes. You can browse, search and download files,
+and copy the command that restores them. For a database with stored WAL, it also shows the
+times that can be restored, and the transactions that may have destroyed data. Run it on a
+machine that has the identity.
 
 Nothing is changed in the repository or in the swarm. Only the dump of a database server
 starts a temporary container, as requeen backup dump does.

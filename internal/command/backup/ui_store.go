@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/command/operation/observation"
 	statuscommand "github.com/requeen/requeen/internal/command/status"
@@ -21,7 +22,9 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/walhistory"
 	"github.com/requeen/requeen/internal/world/effects/contents"
+	"github.com/requeen/requeen/internal/world/effects/wal"
 )
 
 const (
@@ -194,6 +197,14 @@ func (u *uiStore) Contents(ctx context.Context, source ui.BackupPath) ([]state.C
 	}
 	named, err := contents.WithDecryptedTableNames(ctx, repo, *b)
 	return named.Source(d.ID()).Contents, err
+}
+
+func (u *uiStore) History(ctx context.Context, database string) (walhistory.History, error) {
+	places := cluster.WALRepositories(u.catalog.Config, database)
+	repositories := lists.Filter(u.catalog.RepositoriesInConfigOrder(), func(r *repository.Repository) bool {
+		return len(places) == 0 || slices.Contains(places, r.Name())
+	})
+	return wal.ReadHistory(ctx, database, walhistory.Query{}, repositories...)
 }
 
 func (u *uiStore) WriteFolder(ctx context.Context, dir ui.BackupPath, to io.Writer) error {

@@ -39,7 +39,7 @@ func (p *page) backupListPage(date string, number int) string {
 		return p.end()
 	}
 	backups, position := paginate(backups, number)
-	p.beginTable("Time", "State", "Applications?", "Added?#", "Data#")
+	p.beginTable("Time", "State", "Applications?", "Added?#", "Data?#")
 	for _, b := range backups {
 		p.writeMarkup(`<tr><td><a href="{}">{}</a><small>{}</small></td><td>`,
 			backupURL(b.ID), p.formatTime(b.Taken()), strings.TrimSuffix(shortID(b.ID)+" · "+b.Backup, " · "))
@@ -48,7 +48,7 @@ func (p *page) backupListPage(date string, number int) string {
 		if len(b.Stored) == 0 && b.Problem != nil { // Its manifest can't be read.
 			added, size = "unknown", "unknown"
 		}
-		p.writeMarkup(`</td><td class="wide">{}</td><td class="wide number">{}</td><td class="number">{}</td></tr>`+"\n",
+		p.writeMarkup(`</td><td class="wide">{}</td><td class="wide number">{}</td><td class="wide number">{}</td></tr>`+"\n",
 			words.Few(applicationsIn(b), 5), added, size)
 	}
 	p.endTable()

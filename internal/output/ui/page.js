@@ -31,3 +31,7 @@ async function awaitHosts() {
   warnIfStale();
 }
 if (document.querySelector("[data-pending]")) awaitHosts();
+
+for (const link of document.querySelectorAll("a[data-embed]")) {
+  mainOf(link.href).then((main) => link.parentElement.replaceWith(main.querySelector(".embedded")));
+}

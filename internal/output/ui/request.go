@@ -49,6 +49,8 @@ func (r *authorizedRequest) serve(name string) {
 		r.serveSearch()
 	case "tables":
 		r.serveDatabaseTables()
+	case "transactions":
+		r.serveTransactions()
 	case "dump":
 		r.serveDump()
 	case "files", "file", "versions", "download", "folder":

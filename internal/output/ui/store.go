@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/walhistory"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -33,6 +34,8 @@ type Store interface {
 	WriteFolder(ctx context.Context, dir BackupPath, to io.Writer) error
 	// Contents returns the databases of a source with the names of their tables.
 	Contents(ctx context.Context, source BackupPath) ([]state.Contents, error)
+	// History returns the transactions in a database's stored WAL that may have destroyed data.
+	History(ctx context.Context, database string) (walhistory.History, error)
 	// WriteDump writes a dump of a backed-up database, as "requeen backup dump" does.
 	WriteDump(ctx context.Context, backup, database string, to io.Writer) error
 }
