@@ -56,9 +56,8 @@ func (c *Console) Eval(text string) (value string, ds diag.Diagnostics) {
 	}()
 	l := c.l
 	l.src[consoleFile] = []byte(text)
-	expr, syntax := hclsyntax.ParseExpression([]byte(text), consoleFile, hcl.InitialPos)
-	l.addHCL(syntax)
-	if syntax.HasErrors() {
+	expr := l.parseExpression(consoleFile, text)
+	if expr == nil {
 		return "", l.finish()
 	}
 	l.meter = meter{} // nothing of the lines before is kept

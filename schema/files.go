@@ -26,8 +26,6 @@ const (
 	// maxFile bounds what the recursive parser is given: a cluster of a
 	// thousand nodes needs less.
 	maxFile = 256 << 10
-	// maxNesting bounds brackets in brackets, for the same reason.
-	maxNesting = 100
 	// maxText bounds what file() reads.
 	maxText = 1 << 20
 )
@@ -149,7 +147,7 @@ func (l *loader) parse(name string, data []byte) *hclsyntax.Body {
 	}
 	if at, deep := tooDeep(name, data); deep {
 		l.spoil(name)
-		l.err(at, "Brackets nested too deeply", fmt.Sprintf("More than %d brackets are open here.", maxNesting), "Close the open brackets, or use locals.")
+		l.errTooDeep(at)
 		return &hclsyntax.Body{}
 	}
 	readable := l.reportAndReplaceUnquotedStrings(name, l.reportAndReplaceLookalikes(name, data))
@@ -174,27 +172,6 @@ func (l *loader) admit(name string, node hclsyntax.Node) {
 	l.meter.meterAll(node)
 	keepKeyMarks(node)
 	l.keysTwice(name, node)
-}
-
-// tooDeep finds where more brackets are open than the parser should recurse on.
-func tooDeep(name string, data []byte) (hcl.Range, bool) {
-	if bytes.Count(data, []byte("{"))+bytes.Count(data, []byte("["))+bytes.Count(data, []byte("(")) <= maxNesting {
-		return hcl.Range{}, false // most files have no more in all
-	}
-	tokens, _ := hclsyntax.LexConfig(data, name, hcl.InitialPos)
-	depth := 0
-	for _, t := range tokens {
-		switch t.Type {
-		case hclsyntax.TokenOBrace, hclsyntax.TokenOBrack, hclsyntax.TokenOParen, hclsyntax.TokenTemplateInterp, hclsyntax.TokenTemplateControl:
-			depth++
-		case hclsyntax.TokenCBrace, hclsyntax.TokenCBrack, hclsyntax.TokenCParen, hclsyntax.TokenTemplateSeqEnd:
-			depth--
-		}
-		if depth > maxNesting {
-			return t.Range, true
-		}
-	}
-	return hcl.Range{}, false
 }
 
 const largeRemedy = "Split it into several files, or write similar nodes as one block with for_each."

@@ -46,7 +46,7 @@ func reference(detail referenceDetail) string {
 		b.WriteString(line + "\n")
 	}
 	b.WriteString(referenceTail)
-	fmt.Fprintf(&b, referenceLimits, maxFile>>10, maxNesting, maxDigits, maxValue>>20, maxMade>>20)
+	fmt.Fprintf(&b, referenceLimits, maxFile>>10, maxNesting, maxOperators, maxDigits, maxValue>>20, maxMade>>20)
 	return b.String()
 }
 
@@ -207,6 +207,7 @@ requeen rejects a configuration that exceeds these limits, and reports the locat
 |---|---|
 | a configuration file | %d KiB; you can split it into several files |
 | nesting depth of brackets | %d |
+| operators in one expression | %d |
 | a number | %d digits |
 | the value of an expression | about %d MiB |
 | iterations of for expressions with an if, in one expression | about a million |

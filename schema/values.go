@@ -76,8 +76,8 @@ func (l *loader) textValue(v *variable, text, from string) func() {
 			l.errHidden(whole, "Value is too long", fmt.Sprintf("The value of %q has more than %d bytes.", v.name, maxFile), "Put it into a file.")
 			return
 		}
-		expr, ds := hclsyntax.ParseExpression([]byte(text), from, hcl.InitialPos)
-		if l.addHCL(ds); ds.HasErrors() {
+		expr := l.parseExpression(from, text)
+		if expr == nil {
 			return
 		}
 		l.admit(from, expr)
