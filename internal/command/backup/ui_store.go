@@ -78,7 +78,7 @@ func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
 	u.mu.Lock()
 	isOld := !u.overviewExpiresAt.IsZero() && s.Now().After(u.overviewExpiresAt)
 	if u.hostObservationDone == nil || isOld && mayRenew {
-		found := s.planner.Observer.ObserveRepositories(context.WithoutCancel(ctx))
+		found := s.planner.Observer.ObserveRepositoriesWithWAL(context.WithoutCancel(ctx))
 		u.overview = ui.Overview{Config: s.Config(), Repositories: found, Invocation: s.Invocation}
 		u.overview.Hostname, _ = os.Hostname() // the page does without it
 		if s.Chdir != "" {                     // the command may be pasted in any directory

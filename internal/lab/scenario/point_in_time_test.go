@@ -50,6 +50,7 @@ func TestPointInTime(t *testing.T) {
 	s.restoresTo(target)
 	s.restoresTo(later) // This time lies on the timeline that the first restore has left.
 	s.bringsDroppedDatabaseBack()
+	s.undoesDeletionFromThePage()
 	if torture() {
 		s.killedUploadLosesNothing()
 		s.damagedWALChangesNothing()

@@ -85,9 +85,18 @@ func (o *Observer) ObserveAndUpdateKnowledge(ctx context.Context, known Knowledg
 
 // ObserveRepositories reads only the repositories, and contacts no host.
 func (o *Observer) ObserveRepositories(ctx context.Context) []state.Repository {
+	return o.observeRepositories(ctx, false)
+}
+
+// ObserveRepositoriesWithWAL is ObserveRepositories, and also lists the stored WAL.
+func (o *Observer) ObserveRepositoriesWithWAL(ctx context.Context) []state.Repository {
+	return o.observeRepositories(ctx, true)
+}
+
+func (o *Observer) observeRepositories(ctx context.Context, listsWAL bool) []state.Repository {
 	return observe.Repositories(ctx, o.ws.Config(), observe.Options{Now: o.ws.Now, OpenStore: o.ws.OpenRepositoryStorage,
 		SeenRepositories: catalog.SeenRepositoriesDir(o.ws.JournalRoot()), Manifests: &o.ws.ManifestCache,
-		ReadSources: o.readSources})
+		ReadSources: o.readSources, Storage: listsWAL})
 }
 
 // readSources decrypts the list of a backup's sources.
