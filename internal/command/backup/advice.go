@@ -16,7 +16,7 @@ func (s *Commands) hasCommitsAfter(ctx context.Context, b *state.Backup, sourceI
 	if s.Config() == nil || !cluster.StoresWAL(s.Config()) {
 		return false
 	}
-	stored := &state.State{Cluster: s.Config().Cluster.Name, Repositories: s.planner.Observer.ObserveRepositories(ctx)}
+	stored := &state.State{Cluster: s.Config().Cluster.Name, Repositories: s.planner.Observer.ObserveRepositoriesWithWAL(ctx)}
 	return cluster.Join(s.Config(), stored).History.HasCommitsAfter(b, sourceID)
 }
 

@@ -87,7 +87,7 @@ func (s *Commands) ShowHistory(ctx context.Context, database string, opts Histor
 	}
 	screen := s.Screen(s.Out)
 	screen.All, screen.Advisor = opts.ShowsAll, s.restoreAdvisor(ctx, nil)
-	screen.WriteWALHistory(database, q, history)
+	screen.WriteWALHistory(database, q, history, open.Config.WALBackup(database) != nil)
 	return nil
 }
 

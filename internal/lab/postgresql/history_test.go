@@ -235,3 +235,23 @@ func TestHistoryOfBacklog(t *testing.T) {
 		s.expectHistory(since, "postgres: deleted 500 rows of orders")
 	}, 13, 18)
 }
+
+// A migration swaps two tables between two runs. The dump of the dropped one's former name would export the new table.
+func TestHistoryDoubtsANameAfterARename(t *testing.T) {
+	forVersions(t, func(m *machine) {
+		s := m.newWALServer()
+		s.queryEach(tableWithRows("orders", 500), tableWithRows("orders_new", 500))
+		s.store()
+		since := walhistory.Query{Since: s.nextSecond()}
+		s.queryEach("alter table orders rename to orders_old", "alter table orders_new rename to orders", "drop table orders_old",
+			"delete from orders")
+		s.store()
+		for _, listed := range s.expectHistory(walhistory.Query{Since: since.Since, Table: "orders"},
+			"postgres: changed the definition of orders", "postgres: dropped the table orders (its last known name)",
+			"postgres: deleted 500 rows of orders_new (its last known name)") {
+			if listed.Changes[0].Action != walhistory.Altered && listed.DumpedTable() != "" {
+				t.Errorf("the dump before %q names a table", listed.Words())
+			}
+		}
+	}, 15)
+}

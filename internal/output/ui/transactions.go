@@ -47,7 +47,7 @@ func (p *page) writeTransactions(database string, h walhistory.History) {
 		`{} dropped, truncated or altered a table, or changed {} or more of its rows.</p>`,
 		p.formatTime(h.Stored.From), p.formatTime(h.Stored.To), found, strconv.Itoa(walhistory.DefaultManyRows))
 	for _, span := range h.Unknown {
-		p.writeMarkup(`<p class="note warn">The transactions from {} to {} are unknown, because {}.</p>`,
+		p.writeMarkup(`<p class="note warn">The transactions that ran from {} to {} are unknown, because {}.</p>`,
 			p.formatTime(span.From), p.formatTime(span.To), words.Clause(span.Reason))
 	}
 	archive := p.archiveOf(database)
@@ -75,7 +75,7 @@ func (p *page) writeTransaction(database string, t walhistory.Transaction, isRea
 		p.writeMarkup(`<p class="note">No backup and stored WAL lead to that time.</p></details>`)
 		return
 	}
-	before := "just before " + p.formatTime(t.CommittedAt)
+	before := "just before " + p.formatTime(t.RestoreTo)
 	p.writeRestoreCommand("Restore "+database+" to "+before+". It loses all later commits", t.Restore(database))
 	if dump := t.DumpCommand(database); dump != "" && replaceControlCharacters(dump) == dump {
 		p.writeCommandLine("Export "+cmp.Or(t.DumpedTable(), t.Database)+" as it was then, and leave the database alone",

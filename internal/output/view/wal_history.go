@@ -13,8 +13,8 @@ import (
 const maxListedTransactions = 20
 
 // WriteWALHistory writes the transactions that a query has found in a server's WAL, the spans that it could not search, and
-// the commands that bring back what the newest transaction has destroyed.
-func (s Screen) WriteWALHistory(server string, q walhistory.Query, h walhistory.History) {
+// the commands that bring back what the newest transaction has destroyed. Those need a configuration that replays the WAL.
+func (s Screen) WriteWALHistory(server string, q walhistory.Query, h walhistory.History, isReplayed bool) {
 	shown := h.Transactions
 	if !s.All {
 		shown = shown[:min(len(shown), maxListedTransactions)]
@@ -28,10 +28,12 @@ func (s Screen) WriteWALHistory(server string, q walhistory.Query, h walhistory.
 	}
 	s.paragraph("", plain(describeSearch(server, q, h)))
 	for _, span := range h.Unknown {
-		s.paragraph("", plain(fmt.Sprintf("The transactions from %s to %s are unknown, because %s.",
+		s.paragraph("", plain(fmt.Sprintf("The transactions that ran from %s to %s are unknown, because %s.",
 			words.Second(span.From.UTC()), words.Second(span.To.UTC()), words.Clause(span.Reason))))
 	}
-	if i := slices.IndexFunc(shown, func(t walhistory.Transaction) bool { return !t.IsUndone }); i >= 0 {
+	if !isReplayed {
+		s.paragraph("", plain("No point_in_time block names "+server+", so a restore or a dump would not replay this WAL. Add one first."))
+	} else if i := slices.IndexFunc(shown, func(t walhistory.Transaction) bool { return !t.IsUndone }); i >= 0 {
 		s.writeCommandsBefore(server, shown[i], i == 0)
 	}
 }

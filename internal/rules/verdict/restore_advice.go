@@ -31,8 +31,9 @@ func (l foundLoss) offer(c *cluster.Cluster, r cmdline.Restore) string {
 	for _, loss := range c.Observed.WALLosses {
 		exact := r.From(state.TimeArgument(loss.RestoreTo))
 		if loss.Backup == l.before.ID && loss.Source == l.sourceIDs[0] && c.Advisor.Refusal(exact) == "" {
-			return fmt.Sprintf("a transaction %s at %s. To restore every commit before it: %s",
-				loss.Deed, words.Second(loss.CommittedAt.UTC()), exact)
+			return fmt.Sprintf("a transaction %s at %s. To restore every commit before it: %s. "+
+				"If rows were missing before that, give up all commits since the backup: %s",
+				loss.Deed, words.Second(loss.CommittedAt.UTC()), exact, r)
 		}
 	}
 	search := ""

@@ -87,6 +87,8 @@ type Change struct {
 	Action Action `json:"action"`
 	Table  string `json:"table,omitempty"` // with its schema unless that is public; absent if unknown
 	Rows   int64  `json:"rows,omitempty"`  // the number of deleted or updated rows
+	// MayBeRenamed reports that the table may have had another name by then. Names are only read after a batch.
+	MayBeRenamed bool `json:"may_be_renamed,omitempty"`
 
 	relation Relation
 	// inner names the partitions or the database's tables that the change covers.
@@ -106,6 +108,9 @@ func (t Transaction) Words() string {
 	for _, group := range words.GroupBy(t.Changes, func(c Change) string { return string(c.Action) }) {
 		names := words.Few(lists.Map(group, func(c Change) string {
 			name := cmp.Or(c.Table, "an unknown table")
+			if c.MayBeRenamed && c.Action != Altered {
+				name += " (its last known name)"
+			}
 			if c.Rows == 0 {
 				return name
 			}
@@ -140,7 +145,7 @@ func (t Transaction) Restore(server string) cmdline.Restore {
 // of a partitioned table would lack its rows.
 func (t Transaction) DumpedTable() string {
 	first := t.Changes[0]
-	if first.relation.File == 0 || slices.ContainsFunc(t.Changes, func(c Change) bool { return c.Table != first.Table }) {
+	if first.relation.File == 0 || first.MayBeRenamed || slices.ContainsFunc(t.Changes, func(c Change) bool { return c.Table != first.Table }) {
 		return ""
 	}
 	return first.Table
@@ -157,10 +162,7 @@ func (t Transaction) DumpCommand(server string) string {
 	line := []string{"requeen backup dump", state.TimeArgument(t.RestoreTo), words.Argument(server), cmdline.Flag("database", t.Database)}
 	file := t.Database
 	if r := t.Changes[0].relation; t.DumpedTable() != "" {
-		pattern := quotedIdentifier(r.Name)
-		if r.Schema != "" {
-			pattern = quotedIdentifier(r.Schema) + "." + pattern
-		}
+		pattern := quotedIdentifier(cmp.Or(r.Schema, "public")) + "." + quotedIdentifier(r.Name) // whatever the search_path
 		line, file = append(line, cmdline.Flag("table", pattern)), r.Name
 	}
 	if !plainNamePattern.MatchString(file) {
@@ -179,7 +181,7 @@ func quotedIdentifier(name string) string {
 // mayConcern reports whether the transaction has changed a table with the given name, or one whose name is unknown.
 func (t Transaction) mayConcern(table string) bool {
 	return slices.ContainsFunc(t.Changes, func(c Change) bool {
-		isUnknown := c.Table == "" && !c.isInnerKnown
+		isUnknown := c.Table == "" && !c.isInnerKnown || c.MayBeRenamed
 		return isUnknown || slices.ContainsFunc(c.tables(), func(name string) bool {
 			hasName := func(full string) bool { return strings.HasSuffix(strings.ToLower(full), "."+strings.ToLower(table)) }
 			return hasName("."+t.Database+"."+name) || hasName("."+t.Database+".public."+name)
@@ -188,19 +190,28 @@ func (t Transaction) mayConcern(table string) bool {
 }
 
 // FirstLoss returns the transaction with which some tables have begun to lose their rows, or nil if the history does not
-// show that. One of several deletions is never chosen, because it may have been routine.
+// show that for each of them. One of several deletions is never chosen, because it may have been routine.
 func (h History) FirstLoss(tables []string) *state.WALLoss {
 	var losses []state.WALLoss
+	unexplained := slices.Clone(tables)
 	for _, t := range slices.Backward(h.Transactions) {
-		change := lists.Find(t.Changes, func(c Change) bool {
-			isNamed := slices.ContainsFunc(c.tables(), func(name string) bool { return slices.Contains(tables, name) })
-			return isNamed && lossWords[c.Action] != ""
+		if t.IsUndone {
+			continue
+		}
+		harmful := lists.Filter(t.Changes, func(c Change) bool {
+			return lossWords[c.Action] != "" && slices.ContainsFunc(c.tables(), func(name string) bool { return slices.Contains(tables, name) })
 		})
-		if change.Action != "" && !t.IsUndone {
-			losses = append(losses, state.WALLoss{Deed: lossWords[change.Action], CommittedAt: t.CommittedAt, RestoreTo: t.RestoreTo})
+		if len(losses)+len(harmful) == 0 && slices.ContainsFunc(t.Changes, Change.isLossOfUnknownTable) {
+			return nil
+		}
+		for _, c := range harmful {
+			unexplained = slices.DeleteFunc(unexplained, func(name string) bool { return slices.Contains(c.tables(), name) })
+		}
+		if len(harmful) > 0 {
+			losses = append(losses, state.WALLoss{Deed: lossWords[harmful[0].Action], CommittedAt: t.CommittedAt, RestoreTo: t.RestoreTo})
 		}
 	}
-	if len(losses) == 0 {
+	if len(losses) == 0 || len(unexplained) > 0 {
 		return nil
 	}
 	first := losses[0]
@@ -210,6 +221,9 @@ func (h History) FirstLoss(tables []string) *state.WALLoss {
 	}
 	return &first
 }
+
+// isLossOfUnknownTable reports a deletion whose table has no name. A removed file of that kind is mostly a temporary one.
+func (c Change) isLossOfUnknownTable() bool { return c.Action == Deleted && c.Table == "" }
 
 var lossWords = map[Action]string{
 	DroppedDatabase: "dropped the database", Dropped: "dropped a table", Truncated: "truncated a table", Deleted: "deleted many rows",

@@ -19,12 +19,13 @@ func TestFirstLossIsNeverGuessed(t *testing.T) {
 		unknown     []Span
 		want        int // the minute, or 0 for none
 	}{
-		"the first truncation":  {[]Transaction{transaction(5, Dropped, "orders"), transaction(3, Truncated, "orders")}, nil, 3},
-		"the only deletion":     {[]Transaction{transaction(5, Dropped, "other"), transaction(3, Deleted, "orders")}, nil, 3},
-		"one of two deletions":  {[]Transaction{transaction(5, Deleted, "orders"), transaction(3, Deleted, "orders")}, nil, 0},
-		"an update":             {[]Transaction{transaction(3, Updated, "orders")}, nil, 0},
-		"after an undone one":   {[]Transaction{transaction(3, Dropped, "orders"), undone}, nil, 3},
-		"after an unknown span": {[]Transaction{transaction(3, Dropped, "orders")}, []Span{{From: minute(1), To: minute(2)}}, 0},
+		"the first truncation":   {[]Transaction{transaction(5, Dropped, "orders"), transaction(3, Truncated, "orders")}, nil, 3},
+		"the only deletion":      {[]Transaction{transaction(5, Dropped, "other"), transaction(3, Deleted, "orders")}, nil, 3},
+		"one of two deletions":   {[]Transaction{transaction(5, Deleted, "orders"), transaction(3, Deleted, "orders")}, nil, 0},
+		"an update":              {[]Transaction{transaction(3, Updated, "orders")}, nil, 0},
+		"after an undone one":    {[]Transaction{transaction(3, Dropped, "orders"), undone}, nil, 3},
+		"after an unknown table": {[]Transaction{transaction(5, Dropped, "orders"), transaction(3, Deleted, "")}, nil, 0},
+		"after an unknown span":  {[]Transaction{transaction(3, Dropped, "orders")}, []Span{{From: minute(1), To: minute(2)}}, 0},
 	} {
 		got := 0
 		if loss := (History{Transactions: test.newestFirst, Unknown: test.unknown}).FirstLoss([]string{"orders"}); loss != nil {
@@ -42,5 +43,12 @@ func TestDumpQuotesNamesForPostgreSQLAndTheShell(t *testing.T) {
 	const want = `requeen backup dump 2027-01-04T10:01:00.000001Z shop_db -database=shop -table='"Sales"."a*b"' -out=dump.sql`
 	if got := dropped.DumpCommand("shop_db"); got != want {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestFirstLossNeedsACauseForEachTable(t *testing.T) {
+	history := History{Transactions: []Transaction{transaction(5, Dropped, "orders")}}
+	if loss := history.FirstLoss([]string{"coupons", "orders"}); loss != nil {
+		t.Errorf("coupons may have lost its rows before %v", loss.RestoreTo)
 	}
 }

@@ -20,7 +20,8 @@ type Reader struct {
 // knownDatabase is what the catalogs and the commits show of one database.
 type knownDatabase struct {
 	names       versions[string]
-	isRead      bool // isRead reports that some catalog has its relations.
+	isRead      bool        // isRead reports that some catalog has its relations.
+	catalogs    []state.LSN // the positions of those catalogs
 	relations   map[OID]*knownRelation
 	ownerByFile map[OID]OID
 }
@@ -32,6 +33,8 @@ type knownRelation struct {
 	isGone   bool
 	// firstChange and lastChange are the positions of the first and last commit that changed its entries in the catalogs.
 	firstChange, lastChange state.LSN
+	// alteredAt is the position of the last commit so far that may have renamed it.
+	alteredAt state.LSN
 }
 
 // versions lists the values that something has had, with the position of the first catalog that shows each.
@@ -101,7 +104,7 @@ func (d *knownDatabase) add(position state.LSN, read Database) {
 	if d.names.add(position, read.Name); !read.IsRead {
 		return
 	}
-	d.isRead = true
+	d.isRead, d.catalogs = true, append(d.catalogs, position)
 	for _, known := range d.relations {
 		known.isGone = true
 	}
@@ -125,12 +128,12 @@ func (r *Reader) Transactions() (list []Transaction) {
 	}
 	for i := range r.commits {
 		c, q := &r.commits[i], r.query
-		if c.At.Before(q.Since) || !q.Until.IsZero() && c.At.After(q.Until) {
-			continue
-		}
 		d := r.database(cmp.Or(c.DroppedDatabase, c.Database))
 		t := Transaction{CommittedAt: c.At, RestoreTo: c.At, Position: c.Position, Database: d.names.at(c.Position),
 			Changes: commitInDatabase{c, d}.changes(q.Many())}
+		if d.markRenamed(&t); c.At.Before(q.Since) || !q.Until.IsZero() && c.At.After(q.Until) {
+			continue
+		}
 		if c.DroppedDatabase != 0 && !c.NextCommitAt.IsZero() {
 			t.RestoreTo = c.NextCommitAt
 		}
@@ -139,6 +142,24 @@ func (r *Reader) Transactions() (list []Transaction) {
 		}
 	}
 	return list
+}
+
+// markRenamed marks the tables that were altered since the last catalog, unless the next one has the same name. It must see
+// the transactions in order.
+func (d *knownDatabase) markRenamed(t *Transaction) {
+	next, _ := slices.BinarySearch(d.catalogs, t.Position+1)
+	for i, c := range t.Changes {
+		known := d.relations[c.relation.OID]
+		if known == nil {
+			continue
+		}
+		isAlteredSince := known.alteredAt != 0 && (next == 0 || known.alteredAt >= d.catalogs[next-1])
+		keepsName := next < len(d.catalogs) && known.lastSeen >= d.catalogs[next] &&
+			known.at(d.catalogs[next]).qualifiedName() == c.Table
+		if t.Changes[i].MayBeRenamed = isAlteredSince && !keepsName; c.Action == Altered {
+			known.alteredAt = t.Position
+		}
+	}
 }
 
 // noteChanges records which relations a commit has changed, and whose files it has created.

@@ -27,11 +27,16 @@ func TestHistoryIsReadWithoutHosts(t *testing.T) {
 	history := func(flags string) string {
 		return strings.Join(strings.Fields(o.succeed("backup history shop_db "+flags)), " ")
 	}
+	withoutBlock := history("")
+	expectText(t, withoutBlock, "deleted 1,200 rows of orders", "No point_in_time block names shop_db")
+	expectEqual(t, "whether a command is offered that replays no WAL", strings.Contains(withoutBlock, "requeen backup dump"), false)
+	o.succeed(frozenWAL.getConfiguration(o) + " " + walBase)
+	must(t, os.Rename("recovered/cluster.rq.hcl", "cluster.rq.hcl")) // it has the point_in_time block
 	for _, want := range []string{
 		"2027-01-08 22:15:12 UTC shop deleted 1,200 rows of orders", "staging dropped the database",
 		"are unknown, because an earlier version of requeen has stored that WAL without a summary",
 		"to 2027-01-08 22:15:09 UTC are unknown, because the WAL of that time was not stored",
-		"-restore=2027-01-08T22:15:12.008999Z -only=database.shop_db", "shop_db -database=shop -table=orders -out=orders.sql",
+		"-restore=2027-01-08T22:15:12.008999Z -only=database.shop_db", "shop_db -database=shop -table=public.orders -out=orders.sql",
 	} {
 		expectText(t, history(""), want)
 	}

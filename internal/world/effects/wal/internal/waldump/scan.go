@@ -94,7 +94,9 @@ func Summarize(in io.Reader, b Batch) (Result, error) {
 			return Result{}, cmp.Or(lines.Err(), err)
 		}
 	}
-	s.finish()
+	if s.finish(); len(s.Open) > maxParts { // They add up over the batches, and would make the manifest too large.
+		return Result{}, errTooMany
+	}
 	return s.Result, lines.Err()
 }
 
