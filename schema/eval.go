@@ -332,7 +332,7 @@ func (l *loader) unknownHere(at hcl.Range, name string, unset []string) {
 		l.err(at, "Unknown value", fmt.Sprintf("%s depends on a value that is not known.", name), "Set the environment variables that this expression uses.")
 		return
 	}
-	l.err(at, "Environment variable is not set", fmt.Sprintf("%s depends on environment variables that are not set: %s.", name, strings.Join(unset, ", ")),
+	l.err(at, UnsetVariableSummary, fmt.Sprintf("%s depends on environment variables that are not set: %s.", name, strings.Join(unset, ", ")),
 		fmt.Sprintf("Set %s in the environment.", words.Few(unset, 12)))
 }
 

@@ -143,7 +143,7 @@ func (l *loader) envFunc() function.Function {
 			}
 			l.asked(name)
 			v, set := l.environ[name]
-			if !set {
+			if !set || v == WithheldValue {
 				return cty.UnknownVal(cty.String).Mark(sensitiveMark{}).Mark(unsetEnv(name)), nil
 			}
 			return l.secret(cty.StringVal(v)), nil

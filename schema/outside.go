@@ -15,6 +15,8 @@ type Outside struct {
 	// sorted. Those that only an identity or the unlock key is read from are not among
 	// them: backups are made without.
 	Environment []string
+	// PublicEnvironment lists those of Environment whose values the configuration does not treat as secret.
+	PublicEnvironment []string `json:"-"`
 	// Files are what file() and fileexists() found, by their paths within the
 	// directory, with slashes, sorted.
 	Files []string
@@ -48,6 +50,7 @@ func (l *loader) found(path string, text []byte) {
 // outsideOf is what was noted.
 func (l *loader) outsideOf() Outside {
 	o := Outside{Environment: lists.SortedUnique(l.environmentAsked), Unneeded: l.inside(l.filesUnneeded)}
+	o.PublicEnvironment = lists.Filter(o.Environment, l.isPublicEnvironmentVariable)
 	texts := map[string][]byte{}
 	for _, f := range l.filesFound {
 		for _, name := range l.inside([]string{f.Name}) {

@@ -25,6 +25,10 @@ func (l *loader) giveValues() {
 		if text, set := l.environ[envPrefix+name]; set {
 			l.asked(envPrefix + name)
 			given[name] = l.textValue(l.variables[name], text, "environment variable "+envPrefix+name)
+			if text == WithheldValue {
+				v := l.variables[name]
+				given[name] = func() { l.assign(v, cty.DynamicVal.Mark(unsetEnv(envPrefix+name)), v.def) }
+			}
 		}
 	}
 	for _, f := range l.varFiles {

@@ -40,6 +40,7 @@ func Main(linkedVersion string) {
 	version = cmp.Or(strings.TrimPrefix(linkedVersion, "v"), version)
 	host.LinkedVersion = linkedVersion
 	log.SetOutput(io.Discard) // libraries log the errors that they also return
+	RunIsolatedPlanIfAsked()
 	privatedir.RunJanitorIfAsked()
 	if slices.Equal(os.Args[1:], []string{"host-helper", "stream"}) {
 		os.Exit(reach.RunStreamHelper(os.Stdin, os.Stdout, os.Stderr))

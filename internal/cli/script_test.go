@@ -24,6 +24,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	RunIsolatedPlanIfAsked()
 	privatedir.RunJanitorIfAsked()
 	programs := map[string]func(){"requeen": func() { Main("") }, "requeen-sealed": func() { seal(); Main("") }}
 	testscript.Main(m, programs)

@@ -79,6 +79,9 @@ var doors = map[string]string{
 	"code.gitea.io":                 "internal/world/forge",
 	"github.com/spf13":              "internal/cli",
 
+	"github.com/landlock-lsm":           "internal/command/ci/internal/isolated",
+	"github.com/elastic/go-seccomp-bpf": "internal/command/ci/internal/isolated",
+
 	"gopkg.in/yaml.v3": "internal/application/compose",
 
 	"github.com/santhosh-tekuri/jsonschema": "(tests)",

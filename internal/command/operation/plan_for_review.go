@@ -5,15 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/operation/approval"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/statefile"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -25,10 +28,15 @@ type ReviewPlan struct {
 }
 
 // PlanForReview prints and saves the plan that Apply would make: with the approvals, and once no other run is active. If the
-// plan reports a problem, it is returned together with the exit status of Plan. After any other error it is nil.
+// plan reports a problem, it is returned together with the exit status of Plan. After any other error it is nil. A plan
+// from a Recording is not saved, and pins nothing.
 func (c *Commands) PlanForReview(ctx context.Context, opts ApplyOptions, file string) (*ReviewPlan, error) {
 	if err := c.openForRequest(opts.Request); err != nil {
 		return nil, err
+	}
+	isRecorded := c.ws.Recording != nil
+	if isRecorded && slices.ContainsFunc(opts.ApprovedCodes, func(code string) bool { return strings.Contains(code, ":") }) {
+		return nil, &workspace.NeedsLivePlanError{Reasons: []string{"-approve names something that has to be looked up."}}
 	}
 	known, err := c.ValidateApprovals(ctx, opts.ApprovedCodes)
 	if err != nil {
@@ -46,11 +54,14 @@ func (c *Commands) PlanForReview(ctx context.Context, opts ApplyOptions, file st
 		p.Hazards = append(p.Hazards, document.Hazard{Code: a.Code, Text: "The request accepts that " + a.Clause + ".",
 			Remedy: "If that is not intended, see the other remedies: requeen status"})
 	}
-	if err := pinBackupsUntilPlanExpires(ctx, c.ws, p, progress.Known.InventoryOrLatestObservation()); err != nil {
-		return nil, err
-	}
-	if err := planfile.Write(file, p); err != nil {
-		return nil, err
+	if !isRecorded {
+		seen := progress.Known.InventoryOrLatestObservation()
+		if err := pinBackupsUntilPlanExpires(ctx, c.ws, p, workspace.BackupIDsRestoredByPlan(p), seen); err != nil {
+			return nil, err
+		}
+		if err := planfile.Write(file, p); err != nil {
+			return nil, err
+		}
 	}
 	encoded, err := c.encodeAndPrintPlan(p, progress)
 	if err != nil {
@@ -59,16 +70,43 @@ func (c *Commands) PlanForReview(ctx context.Context, opts ApplyOptions, file st
 	return &ReviewPlan{encoded, acceptances}, planOnlyExitStatus(p, false)
 }
 
+// Record observes the cluster for plans that are made without access to it.
+func (c *Commands) Record(ctx context.Context) (*workspace.Recording, error) {
+	if err := c.ws.Open(); err != nil {
+		return nil, err
+	}
+	return c.runner.Planner.Record(ctx, c.runner.NewLockWaiter())
+}
+
+// maxReviewPinDuration limits a pin whose duration comes from an unreviewed configuration.
+const maxReviewPinDuration = 24 * time.Hour
+
+// PinForReview pins the backups that a plan from a recording restores, for the plan's lifetime. It ignores an ID that the
+// recording does not list.
+func (c *Commands) PinForReview(ctx context.Context, r workspace.Recording, ids []string, lifetime time.Duration) error {
+	if err := c.ws.Open(); err != nil {
+		return err
+	}
+	file, err := statefile.Decode(r.StateFile)
+	if err != nil {
+		return err
+	}
+	p := &document.Plan{PlannedAt: r.ObservedAt, Expires: r.ObservedAt.Add(min(lifetime, maxReviewPinDuration))}
+	return pinBackupsUntilPlanExpires(ctx, c.ws, p, lists.SortedUnique(ids), file.Observed())
+}
+
 // pinBackupsUntilPlanExpires keeps every machine's prunes from removing the backups that a plan restores until it expires. The
 // plan gets a warning only if that fails. Pinning can't be a step, since the review comes before all steps. seen may be nil.
-func pinBackupsUntilPlanExpires(ctx context.Context, ws *workspace.Workspace, p *document.Plan, seen *state.State) error {
+func pinBackupsUntilPlanExpires(
+	ctx context.Context, ws *workspace.Workspace, p *document.Plan, ids []string, seen *state.State,
+) error {
 	if p.BegunUntil().IsZero() || p.AsOf != "" || seen == nil { // no removal changes the past
 		return nil
 	}
 	if ws.Config().IsCopy() { // it writes nothing to the repository
 		return nil
 	}
-	for _, id := range workspace.BackupIDsRestoredByPlan(p) {
+	for _, id := range ids {
 		isPinned, err := pinBackupCopiesUntilExpiry(ctx, ws, p, seen, id)
 		switch {
 		case isPinned:

@@ -89,9 +89,12 @@ func (p *Planner) PlanUnlessInterrupted(ctx context.Context, basis Basis, reques
 // ObserveForAnyLaterPlan observes all that a later plan of any request may need. It also returns the observation if no plan can
 // be made from it.
 func (p *Planner) ObserveForAnyLaterPlan(ctx context.Context) (*state.State, error) {
-	options := observe.Options{Containers: true, Links: true, Storage: true, SizeTime: sourceSizeMeasurementTimeout}
-	_, st, err := p.newBuilder(Basis{}, Request{}).planOnceQuorumIsKnown(ctx, options)
+	_, st, err := p.newBuilder(Basis{}, Request{}).planOnceQuorumIsKnown(ctx, optionsForAnyLaterPlan)
 	return st, err
+}
+
+var optionsForAnyLaterPlan = observe.Options{
+	Containers: true, Links: true, Storage: true, SizeTime: sourceSizeMeasurementTimeout,
 }
 
 // builder makes the plan for one request.
@@ -124,7 +127,7 @@ func (b *builder) planUnlessInterrupted(ctx context.Context) (*document.Plan, er
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return nil, err
 	}
-	if DescribeOtherActiveRun(p) != "" {
+	if DescribeOtherActiveRun(p) != "" && b.ws.Recording == nil {
 		locking.RequestHeartbeatFromQuietHolder(ctx, b.ws, b.tracker.Latest)
 	}
 	return p, nil
@@ -138,6 +141,8 @@ func DescribeOtherActiveRun(p *document.Plan) string {
 func (b *builder) plan(ctx context.Context) (*document.Plan, error) {
 	recorded := b.ws.ObservationFromFile()
 	switch {
+	case b.ws.Recording != nil:
+		return b.planFromRecording()
 	case b.ws.AsOf != "" && (b.request.conflictsWithRestore() || recorded != nil):
 		return nil, workspace.InvalidAsOfError(
 			"-as-of can't be used with -backup, -create, -cut-over, -reboot, -replace-credentials, -target or -state",
@@ -334,7 +339,11 @@ func (b *builder) build(st *state.State, now time.Time) (*document.Plan, error) 
 		Prune: r.OnlyPrune, Schedules: r.OnlyInstallSchedules, Maintenance: b.maintenanceRequest(),
 	}
 	in.Move.Ahead, in.Move.CutOver, in.ReplaceCredentials = true, r.CutOver, r.ReplaceCredentials
-	in.HelperSystems, in.HelperLacks = FindHelperProgramsForHostSystems(st)
+	if recording := b.ws.Recording; recording != nil {
+		in.HelperSystems, in.HelperLacks = recording.HelperSystems, recording.HelperLacks
+	} else {
+		in.HelperSystems, in.HelperLacks = FindHelperProgramsForHostSystems(st)
+	}
 	p, err := advice.BuildPlan(in)
 	if err != nil {
 		return p, err

@@ -27,6 +27,8 @@ type Dependencies struct {
 	OpenRepositoryStorage store.Opener
 	// IdentityFileOverride, if set, replaces the identity of every encrypted repository.
 	IdentityFileOverride string
+	// Recording, if set, replaces the hosts and the repositories.
+	Recording *Recording
 	// Cancelled is closed after an interrupt that the caller has caught. No step starts afterwards.
 	Cancelled <-chan struct{}
 

@@ -120,6 +120,9 @@ func (w *Workspace) Open() (err error) {
 	if err := w.LoadConfigOnce(); err != nil || w.hostConnections != nil {
 		return err
 	}
+	if w.Recording != nil {
+		return w.openRecording()
+	}
 	if w.ObservationFilePath == "" {
 		w.hostConnections, err = w.PrepareConnections(observe.Targets(w.config.DuringMove()))
 		return err
