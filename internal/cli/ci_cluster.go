@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -19,7 +20,6 @@ import (
 	"github.com/requeen/requeen/internal/command/ci"
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/command/operation/observation"
-	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/schema"
 )
@@ -36,6 +36,21 @@ type ciCluster struct {
 	tempJournalDir   string
 	planFilePath     string
 	planFileApproval operation.ApplyOptions // approves the plan in planFilePath
+	// writeKeys stores the keys, and the host keys of the working directory.
+	writeKeys func() (ci.KeyFiles, error)
+}
+
+// UseDirectory makes dir the working directory, and lets ssh trust only its host keys.
+func (c *ciCluster) UseDirectory(dir string) error {
+	if err := os.Chdir(dir); err != nil {
+		return err
+	}
+	keys, err := c.writeKeys()
+	if err != nil {
+		return err
+	}
+	c.parent.IdentityFileOverride = keys.IdentityPath
+	return os.Setenv("RQ_SSH_CONFIG", keys.SSHConfigPath)
 }
 
 // digestLinePattern matches the digest line that ends a plan. CI output omits that line, because users would mistake it
@@ -118,25 +133,8 @@ func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed revie
 		if saved == nil {
 			return err
 		}
-		p, digest := saved.Plan, saved.Digest
-		c.planFileApproval = operation.ApplyOptions{ApprovedPlanDigest: digest, ApprovedCodes: opts.ApprovedCodes}
-		effects := review.EffectsOf(p)
-		page := planning.NewReview(p, digest, "FILE", a.Chdir)
-		for _, accepted := range saved.Acceptances { // listed, so that the review does not approve a later loss
-			effects.Losses = append(effects.Losses, "accepts that "+accepted.Clause)
-		}
-		expected := p.ExpectedResultIfStepsSucceed()
-		page.IsApprovedByReview = true
-		page.HowToApply = ci.HowToApply(request, effects, expected, c.mergeApproves)
-		planned = &ci.Plan{
-			Effects: effects, ExpectedOutcome: expected, Markdown: page.Markdown(),
-			HasSteps: len(p.Steps) > 0, PlannedAt: p.PlannedAt,
-		}
-		planned.OmitsConfiguration = len(p.Targets) > 0 || !review.AppliesConfiguration(p)
-		planned.ConfigInputFiles = configurationFilePaths(a.Config())
-		if until := p.BegunUntil(); !until.IsZero() {
-			planned.Lifetime = until.Sub(p.PlannedAt)
-		}
+		c.planFileApproval = operation.ApplyOptions{ApprovedPlanDigest: saved.Digest, ApprovedCodes: opts.ApprovedCodes}
+		planned = c.describePlan(a, request, saved)
 		return err
 	})
 	return planned, result

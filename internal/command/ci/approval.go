@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
@@ -19,7 +18,7 @@ func (r *Runner) whyMergeDoesNotApprovePlan(
 	if len(request) > 0 && c.statusIgnoringSignature().hasApplyStarted() {
 		return "An earlier job has started this request, and may have finished. " +
 			"A second restore could overwrite newer data,\nso this plan omits any -restore. " +
-			"If nothing was restored, run the workflow manually with the original request.", nil
+			"If nothing was restored, start a manual run with the original request.", nil
 	}
 	if reason := r.whyCommentCannotBeApproved(pull, c); reason != "" {
 		return reason, nil
@@ -28,13 +27,9 @@ func (r *Runner) whyMergeDoesNotApprovePlan(
 		return "The merged request differs from the reviewed one.", nil
 	}
 	if differences := c.unapprovedEffects(p.Effects); len(differences) > 0 {
-		return describeDifferences(differences), nil
+		return "The effects differ from the reviewed ones:\n" + strings.Join(differences, "\n"), nil
 	}
 	return r.whyNoReviewApprovesPlan(ctx, pull, c)
-}
-
-func describeDifferences(differences []string) string {
-	return "The effects differ from the reviewed ones:\n" + strings.Join(differences, "\n")
 }
 
 // whyEffectsAreNotApproved returns why the effects in a pull request's comment are not approved, or "" if they are.
@@ -119,42 +114,4 @@ func (r *Runner) whyEarlierMergesNeedOwnApproval(ctx context.Context, m plannedM
 		}
 	}
 	return strings.Join(problems, "\n"), nil
-}
-
-// combineApprovedEffectsOfMerges returns the sum of the approved effects of merges. own is the comment of the job's pull request.
-// reason says why the merges do not approve the plan, and is "" if they do.
-//
-// Each merge needs its own approval, even if the others cover the plan. The effects do not describe everything that a
-// merge changes, such as the rest of the configuration that a schedule gets.
-func (r *Runner) combineApprovedEffectsOfMerges(
-	ctx context.Context, merges []unappliedMerge, own *comment, p *Plan,
-) (approved review.Effects, reason string, err error) {
-	isRerun := own.Status.hasApplyStarted()
-	var problems []string
-	for _, merge := range merges {
-		var problem string
-		switch isOwn := merge.comment == own; {
-		case merge.hasRequest:
-			problem = "It has a request, which only its own job or a manual run can apply."
-		case !isOwn && !isRerun && merge.comment.statusIgnoringSignature().hasApplyStartedOrBeenRefused():
-			// Somebody may be investigating that failure, and would not expect another merge to try again.
-			problem = "An earlier job has refused it, or has not finished it."
-		default:
-			if problem, err = r.whyEffectsAreNotApproved(ctx, merge.pull, merge.comment); err != nil {
-				return review.Effects{}, "", err
-			}
-		}
-		if problem == "" {
-			approved = approved.Union(merge.comment.Effects)
-		} else {
-			problems = append(problems, fmt.Sprintf("Pull request %d: %s", merge.pull.Number, problem))
-		}
-	}
-	if len(problems) > 0 {
-		return review.Effects{}, strings.Join(problems, "\n"), nil
-	}
-	if differences := review.DescribeUnapprovedEffects(approved, p.Effects); len(differences) > 0 {
-		return review.Effects{}, describeDifferences(differences), nil
-	}
-	return approved, "", nil
 }

@@ -19,12 +19,17 @@ func TestApprovals(t *testing.T) {
 		revoke  = reviewBy(apitest.Writer, apitest.Dismissed)
 		remark  = reviewBy(apitest.Writer, apitest.Commented)
 		worsen  = declare("drain w1", "stop pay")
-		plan    = func(w *team, p *apitest.Pull) { w.succeeds(forge.PullRequestEvent, p) }
-		push    = func(w *team, p *apitest.Pull) { w.Push(p) }
-		rebase  = func(w *team, p *apitest.Pull) { w.Rebase(p) }
-		alone   = func(w *team, _ *apitest.Pull) { w.runner.MergeCountsAsApproval = true }
-		rotate  = func(w *team, _ *apitest.Pull) { w.runner.CommentSigningKey += "2" }
-		edit    = func(w *team, p *apitest.Pull) {
+		plan    = func(w *team, p *apitest.Pull) {
+			if len(p.Comments) > 0 {
+				w.retry(p)
+			}
+			w.succeeds()
+		}
+		push   = func(w *team, p *apitest.Pull) { w.Push(p) }
+		rebase = func(w *team, p *apitest.Pull) { w.Rebase(p) }
+		alone  = func(w *team, _ *apitest.Pull) { w.runner.MergeCountsAsApproval = true }
+		rotate = func(w *team, _ *apitest.Pull) { w.runner.CommentSigningKey += "2" }
+		edit   = func(w *team, p *apitest.Pull) {
 			w.Edit(p.Comments[0], strings.ReplaceAll(p.Comments[0].Body, "drain", "label"))
 		}
 		repost = func(w *team, p *apitest.Pull) {
@@ -39,13 +44,13 @@ func TestApprovals(t *testing.T) {
 		}
 		planStaging = func(w *team, p *apitest.Pull) {
 			w.runner.ConfigDir, p.Added = "staging", append(p.Added, "staging/cluster.rq.hcl")
-			plan(w, p)
+			w.fails("no pull request") // This directory has not seen the first commit yet.
 			w.runner.ConfigDir = "prod"
 			w.Edit(p.Comments[0], strings.Replace(p.Comments[0].Body, "staging", "prod", 1))
 		}
 		failToPlan = func(w *team, p *apitest.Pull) {
 			w.validation.Failed = true
-			w.fails(forge.PullRequestEvent, p, "")
+			w.plan(p, forge.Failure)
 			w.validation.Failed = false
 		}
 	)
@@ -94,14 +99,15 @@ func TestApprovals(t *testing.T) {
 				}
 				w.Merge(p)
 				if c.refusal == "" {
-					w.succeeds(forge.PushEvent, p)
+					w.succeeds()
 					w.wantApplied("drain w1")
 					w.wantComment(p, "**Applied.**", "All steps are done.", "drain w1")
 					return
 				}
-				w.fails(forge.PushEvent, p, c.refusal)
+				w.fails(c.refusal)
 				w.wantComment(p, "**Not applied.**", c.refusal, "digest:")
-				w.fails(forge.PushEvent, p, nothingChangedMessage) // the signed refusal approves nothing either
+				w.retry(p)
+				w.fails(nothingChangedMessage) // the signed refusal approves nothing either
 				w.wantApplied()
 			})
 		})
@@ -117,9 +123,9 @@ func TestAnEditThatWasUndone(t *testing.T) {
 		w.Edit(p.Comments[0], original)
 		w.Merge(p)
 		if w.Kind == forge.GitLab { // whose API shows the same after a reaction
-			w.succeeds(forge.PushEvent, p)
+			w.succeeds()
 		} else {
-			w.fails(forge.PushEvent, p, "before these effects")
+			w.fails("before these effects")
 		}
 	})
 }
@@ -129,53 +135,17 @@ func TestAnOutdatedApprovalIsReportedBeforeTheMerge(t *testing.T) {
 		p := w.propose("drain w1")
 		w.approve(p)
 		w.Push(p)
-		w.succeeds(forge.PullRequestEvent, p)
+		w.plan(p, forge.Pending) // An automatic merge has to wait.
 		w.wantComment(p, "[!WARNING]", "writer approved another commit")
 		if mentionsRevoking := strings.Contains(p.Comments[0].Body, "revoke"); mentionsRevoking != (w.Kind == forge.GitLab) {
 			t.Errorf("only on GitLab, an approval has to be revoked first:\n%s", p.Comments[0].Body)
 		}
 		w.Review(p, apitest.Writer, apitest.Dismissed)
 		w.approve(p)
-		w.succeeds(forge.PullRequestEvent, p)
+		w.succeeds()
+		w.wantStatus(p, forge.Success)
 		if strings.Contains(p.Comments[0].Body, "[!WARNING]") {
 			t.Errorf("the new approval counts:\n%s", p.Comments[0].Body)
 		}
-	})
-}
-
-func TestAnOutdatedApprovalStopsAnAutomaticMerge(t *testing.T) {
-	onEachForge(t, func(w *team) {
-		if w.Kind == forge.Gitea { // Its API does not reveal an automatic merge.
-			return
-		}
-		p := w.Open("prod/cluster.rq.hcl")
-		p.HasAutoMerge = true
-		w.approve(p)
-		w.succeeds(forge.PullRequestEvent, p) // A plan without effects needs no approval.
-		w.changes = []string{"drain w1"}
-		w.fails(forge.PullRequestEvent, p, "before these effects")
-		w.runner.MergeCountsAsApproval = true
-		w.succeeds(forge.PullRequestEvent, p)
-	})
-}
-
-func TestAMergeQueueAdmitsOnlyApprovedPlans(t *testing.T) {
-	onEachForge(t, func(w *team) {
-		if w.Kind == forge.Gitea { // It has no merge queue.
-			return
-		}
-		w.succeeds(forge.MergeQueueEvent, w.Open("README.md"))
-		w.succeeds(forge.MergeQueueEvent, w.propose())
-		w.fails(forge.MergeQueueEvent, w.Open("prod/cluster.rq.hcl"), "No unedited comment")
-		p := w.propose("drain w1")
-		reviewed := p.Comments[0].Body
-		w.fails(forge.MergeQueueEvent, p, "No reviewer")
-		w.approve(p)
-		w.changes = []string{"label w2", "drain w1"} // Another pull request is ahead in the queue.
-		w.succeeds(forge.MergeQueueEvent, p)
-		w.wantComment(p, reviewed)
-		w.validation.Failed = true
-		w.fails(forge.MergeQueueEvent, p, "")
-		w.wantApplied()
 	})
 }

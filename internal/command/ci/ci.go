@@ -1,27 +1,37 @@
-// Package ci implements requeen ci, which plans pull requests and applies their merges in a CI job. It accesses the
-// swarm only through Cluster.
+// Package ci implements requeen ci: one pass that applies merges and plans pull requests, whatever has started it. It
+// accesses the swarm only through Cluster.
 //
-// A pull request's comment holds the reviewed effects in a signed record. The job of the merge plans again, and applies
-// the new plan if approvals cover it.
+// Only the default branch's configuration gets the credentials. A pull request is planned from an observation in an
+// isolated process, and its comment holds the effects in a signed record. After the merge, a pass plans again, and
+// applies the new plan if an approval covers it.
 package ci
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/rules/outcome"
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-// Cluster runs requeen's commands on the checked-out configuration. Each method writes its output to the job's log.
+// Cluster runs requeen's commands on one configuration. Its methods write their output to the job's log.
 type Cluster interface {
+	// UseDirectory selects the configuration and its host keys.
+	UseDirectory(dir string) error
+	// Observe observes the swarm for PlanIsolated. The observation is nil if that has failed.
+	Observe(ctx context.Context) (*Observation, Result)
+	// PlanIsolated plans another configuration in a process that has no credentials, and prints nothing of that.
+	PlanIsolated(ctx context.Context, job IsolatedJob) (IsolatedResult, error)
 	// Validate checks that the configuration is valid.
 	Validate(ctx context.Context) Result
 	// CheckFormat checks that the configuration's files are formatted.
@@ -65,21 +75,23 @@ type Plan struct {
 // ErrJobFailedAndLogged is the error of a failed job whose log already shows the cause.
 var ErrJobFailedAndLogged = errors.New("the job has failed")
 
-// Runner runs one CI job.
+// Runner runs one pass.
 type Runner struct {
 	Job     forge.CIJob
 	Forge   forge.Client
+	Commits Commits
 	Cluster Cluster
 
-	// ConfigDir is the configuration's directory, relative to the root of the checkout.
+	// ConfigDir is the configuration's directory, relative to the root of the repository.
 	ConfigDir string
-	// ConfigDirFS holds the contents of Directory.
-	ConfigDirFS fs.FS
+	// WorkDir is a private directory into which commits are unpacked.
+	WorkDir string
 	// CommentSigningKey is the key that signs comments.
 	CommentSigningKey string
 
 	// MergeCountsAsApproval is set by -approval=merge, with which a merge needs no reviewer.
 	MergeCountsAsApproval bool
+	ChecksDrift, IsManual bool
 	// ManualRunRequestText and ManualRunDigestText are the inputs of a manual run, as the user has typed them.
 	ManualRunRequestText, ManualRunDigestText string
 
@@ -87,34 +99,63 @@ type Runner struct {
 	Now   func() time.Time
 	After func(time.Duration) <-chan time.Time
 
-	defaultBranch string
+	passState
 }
 
-// Run handles the job's event, and returns an error if the job must fail.
+// passState holds what a pass has read or prepared.
+type passState struct {
+	// branch is the default branch. Its history and its merges are sorted newest first.
+	branch  forge.Branch
+	history []string
+	merges  []forge.PullRequest
+	roles   map[string]forge.Role
+	// trustedTree is the commit or tree whose configuration Cluster uses, and trustedRoot its directory.
+	trustedTree, trustedRoot string
+	// observe returns the one observation from which all pull requests are planned.
+	observe func() (*Observation, Result)
+}
+
+// Run makes one pass, and returns an error if the job must fail. A failed part does not keep the later ones from running.
 func (r *Runner) Run(ctx context.Context) error {
-	return explainForgeError(r.handleEvent(ctx))
+	r.passState = passState{roles: map[string]forge.Role{}}
+	r.observe = sync.OnceValues(func() (*Observation, Result) { return r.observeDefaultBranch(ctx) })
+	checks := []func(context.Context) error{r.readDefaultBranch, r.checkOnlyDefaultBranchHasAccess}
+	parts := []func(context.Context) error{r.applyPendingMerges, r.planPullRequests}
+	if r.IsManual {
+		checks = append(checks, r.checkStarterIsMaintainer)
+		parts = []func(context.Context) error{r.applyPendingMerges, r.planOrApplyManualRun}
+	} else if r.ChecksDrift {
+		parts = append(parts, r.checkDrift)
+	}
+	for _, check := range checks {
+		if err := check(ctx); err != nil {
+			return explainForgeError(err)
+		}
+	}
+	var failure error
+	for _, part := range parts {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		failure = cmp.Or(r.logError(part(ctx)), failure)
+	}
+	return failure
 }
 
-func (r *Runner) handleEvent(ctx context.Context) error {
-	branch, err := r.Forge.DefaultBranch(ctx)
-	if err != nil {
+// logError prints an error that the log does not show yet, and returns ErrJobFailedAndLogged in its place.
+func (r *Runner) logError(err error) error {
+	if err == nil || errors.Is(err, ErrJobFailedAndLogged) || errors.Is(err, context.Canceled) {
 		return err
 	}
-	r.defaultBranch = branch.Name
-	switch {
-	case r.Job.Event == forge.PullRequestEvent:
-		return r.planPullRequest(ctx)
-	case r.Job.Event == forge.MergeQueueEvent:
-		return r.checkApprovalInMergeQueue(ctx)
-	case r.Job.Branch != branch.Name:
-		return newDiagnostic(fmt.Sprintf("This %s is not on the default branch", r.Job.Event), nothingChangedMessage,
-			fmt.Sprintf("open a pull request, or run the workflow on %s", branch.Name))
-	case r.Job.Event == forge.PushEvent:
-		return r.handlePush(ctx)
-	case r.Job.Event == forge.ManualEvent:
-		return r.planOrApplyManualRun(ctx)
-	}
-	return r.runScheduledCheck(ctx)
+	r.logf("\n%s", failedResult(err).Output)
+	return ErrJobFailedAndLogged
+}
+
+// failedResult returns an error as the output of a failed command.
+func failedResult(err error) Result {
+	var text strings.Builder
+	new(terminal.Terminal).ScreenOf(&text).Diagnostics(terminal.ErrorDiagnostics(explainForgeError(err)))
+	return Result{Failed: true, Output: strings.TrimSpace(text.String())}
 }
 
 // Validate checks the configuration and its formatting. It needs no secret.
@@ -149,7 +190,7 @@ func explainForgeError(err error) error {
 		return err
 	case failure.IsTemporary():
 		return newDiagnostic(fmt.Sprintf("The API of %s is unavailable", failure.Forge), failure.Error(),
-			"rerun the job later. In an emergency, use a machine that reaches the hosts: requeen apply")
+			"wait for the next pass. In an emergency, use a machine that reaches the hosts: requeen apply")
 	case failure.HTTPStatus == http.StatusUnauthorized:
 		return newDiagnostic(fmt.Sprintf("%s does not accept the token", failure.Forge), failure.Error(),
 			"renew "+TokenEnvName)

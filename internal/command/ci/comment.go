@@ -34,6 +34,8 @@ type comment struct {
 	lastPlanTitle string
 	// unverifiedStatus is the status in a comment whose signature is wrong. It never permits an apply.
 	unverifiedStatus pullRequestStatus
+	// thread holds all comments of the pull request, oldest first.
+	thread []forge.Comment
 }
 
 // statusIgnoringSignature returns the comment's status even if the signature is wrong, so the result must never permit an apply.
@@ -58,7 +60,7 @@ func (c *comment) showedPlanBeforeMerge(pull forge.PullRequest) bool {
 var statusHeadlines = map[pullRequestStatus]string{
 	statusPlanned: "Planned.", statusPlanFailed: "The plan failed.", statusApplying: "Applying.",
 	statusApplied: "Applied.", statusRefused: "Not applied.", statusApplyFailed: "The apply failed.",
-	statusNotRepeated: "Not repeated.",
+	statusNotRepeated: "Not repeated.", statusNeedsLivePlan: "Not planned.",
 }
 
 // commentMarker returns the hidden text with which every comment for the job's directory starts.
@@ -89,6 +91,7 @@ func (r *Runner) findLatestJobComment(ctx context.Context, number int64) (*comme
 			current = c
 		}
 	}
+	current.thread = all
 	return current, nil
 }
 

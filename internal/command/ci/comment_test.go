@@ -22,7 +22,7 @@ func TestACommentStartsWithTheTitleAndTheResult(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		p := w.mergeRestore()
 		w.wantLayout(p, "**Planned.**")
-		w.succeeds(forge.PushEvent, p)
+		w.succeeds()
 		w.wantLayout(p, "**Applied.**\n\n<details>\n<summary>Log</summary>\n\n    All steps are done.\n\n</details>")
 	})
 }
@@ -32,7 +32,7 @@ func TestAFailedApplyShowsItsErrorAboveTheFoldedLog(t *testing.T) {
 		p := w.propose("drain w1")
 		w.approveAndMerge(p)
 		w.outcome = Result{Failed: true, Output: "step 1\nError: w1 is down\n"}
-		w.fails(forge.PushEvent, p, "")
+		w.fails("")
 		w.wantLayout(p, "**The apply failed.**")
 		w.wantComment(p, "\n\n    Error: w1 is down\n\n<details>\n<summary>Log</summary>\n\n    step 1\n")
 	})
@@ -55,7 +55,7 @@ func TestACommentOfAnEarlierReleaseStillApproves(t *testing.T) {
 		signature := w.runner.commentSignature(1, current.id, encoded, text)
 		p.Comments[0].Body = fmt.Sprintf("<!-- requeen ci prod %s %s -->\n%s", encoded, signature, text)
 		w.approveAndMerge(p)
-		w.succeeds(forge.PushEvent, p)
+		w.succeeds()
 		w.wantApplied("drain w1")
 		w.wantLayout(p, "**Applied.**")
 		w.wantComment(p, "**Plan:** drain w1")
@@ -67,12 +67,13 @@ func TestANewTokenContinuesTheCommentOfTheOldOne(t *testing.T) {
 		p := w.mergeRestore()
 		p.Comments[0].User = apitest.FormerBot
 		for range 2 {
-			w.succeeds(forge.PushEvent, p)
+			w.succeeds()
 		}
 		if w.Kind == forge.GitLab { // Only there, the token may not edit the old comment.
 			w.wantComment(p, "**Applied.**", restoreRequest)
 			w.Edit(p.Comments[1], p.Comments[1].Body+" Thanks.")
-			w.fails(forge.PushEvent, p, "may have finished") // The old comment does not count again.
+			w.retry(p)
+			w.succeeds() // The old comment does not count again.
 		}
 		w.wantApplied("restore monday")
 	})

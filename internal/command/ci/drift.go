@@ -9,7 +9,15 @@ import (
 )
 
 const driftMessage = "The swarm has drifted from the configuration. This pull request changes neither the " +
-	"configuration nor a request, so its merge applies nothing. To correct the drift, run the workflow manually."
+	"configuration nor a request, so its merge applies nothing. To correct the drift, start a manual run."
+
+// checkDrift fails if the swarm has drifted from the default branch, or if requeen status fails.
+func (r *Runner) checkDrift(ctx context.Context) error {
+	if err := r.trust(ctx, r.branch.HeadCommit); err != nil {
+		return err
+	}
+	return r.Cluster.CheckDriftAndStatus(ctx).Err()
+}
 
 // hasEffectsWithoutInputChange reports whether a plan has effects although its pull request changes nothing that the plan
 // depends on. The effects are then drift, or the changes of an earlier merge.

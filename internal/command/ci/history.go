@@ -1,8 +1,8 @@
 package ci
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -10,79 +10,85 @@ import (
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-// A forge may start the job of a push before it lists the pull request as merged, so the job asks several times.
+// A forge may move the branch before it lists the pull request as merged, so a pass asks several times.
 const (
 	maxMergeLookups  = 4
 	mergeLookupDelay = 2 * time.Second
 )
 
-// recentMerges returns the pull requests that were recently merged into the default branch, newest first.
-func (r *Runner) recentMerges(ctx context.Context) ([]forge.PullRequest, error) {
-	merged, err := r.Forge.RecentlyMerged(ctx)
-	merged = lists.Filter(merged, func(p forge.PullRequest) bool { return p.TargetBranch == r.defaultBranch })
-	slices.SortStableFunc(merged, func(a, b forge.PullRequest) int { return b.MergedAt.Compare(a.MergedAt) })
-	return merged, err
-}
-
-// placeholderPullMergedAt returns a placeholder for a pull request, with which a job that has no merge can call
-// mergesBefore.
-func placeholderPullMergedAt(t time.Time) forge.PullRequest { return forge.PullRequest{MergedAt: t} }
-
-// mergesBefore returns the recent merges that precede pull, newest first.
-func (r *Runner) mergesBefore(ctx context.Context, pull forge.PullRequest) ([]forge.PullRequest, error) {
-	merged, err := r.recentMerges(ctx)
-	return lists.Filter(merged, func(other forge.PullRequest) bool { return r.isMergedBefore(other, pull) }), err
-}
-
-// isMergedBefore reports whether other precedes the job's pull request. The times do not order the pull requests that
-// a merge queue has merged with one push.
-func (r *Runner) isMergedBefore(other, pull forge.PullRequest) bool {
-	if other.Number == pull.Number {
-		return false
-	}
-	return other.MergedAt.Before(pull.MergedAt) || slices.Contains(r.Job.PushedCommits, other.MergeCommit)
-}
-
-// findMergeOfJob returns the pull request whose merge has created the job's commit, or the zero value for a direct
-// push.
-func (r *Runner) findMergeOfJob(ctx context.Context) (forge.PullRequest, error) {
-	for attempt := 1; ; attempt++ {
-		merged, err := r.recentMerges(ctx)
-		if err != nil {
-			return forge.PullRequest{}, err
-		}
-		pull, err := r.findMergeOfCommit(ctx, merged, r.Job.Commit)
-		if err != nil || pull.Number != 0 {
-			return pull, err
-		}
-		if attempt == maxMergeLookups {
-			return pull, r.checkNewestMergeNamesCommit(ctx, merged)
-		}
-		<-r.After(mergeLookupDelay)
-	}
-}
-
-// findMergeOfCommit returns the pull request in merged whose merge has created a commit, or the zero value.
-func (r *Runner) findMergeOfCommit(
-	ctx context.Context, merged []forge.PullRequest, commit string,
-) (forge.PullRequest, error) {
-	if pull := lists.Find(merged, func(p forge.PullRequest) bool { return p.MergeCommit == commit }); pull.Number != 0 {
-		return pull, nil
-	}
-	number, err := r.Forge.FindRebasedMerge(ctx, commit)
-	return lists.Find(merged, func(p forge.PullRequest) bool { return p.Number == number }), err
-}
-
-// checkNewestMergeNamesCommit fails if the forge names no commit for the newest merge, so that the job's commit may belong to it.
-func (r *Runner) checkNewestMergeNamesCommit(ctx context.Context, merged []forge.PullRequest) error {
-	if len(merged) == 0 || merged[0].MergeCommit != "" {
-		return nil
-	}
-	number := merged[0].Number
-	if c, err := r.findLatestJobComment(ctx, number); err != nil || c.statusIgnoringSignature().hasMergeResult() {
+// readDefaultBranch reads the branch, its history and its recent merges.
+func (r *Runner) readDefaultBranch(ctx context.Context) error {
+	merged, err := r.Forge.RecentlyMerged(ctx) // They are read first, so that the branch contains them all.
+	if err != nil {
 		return err
 	}
-	return newDiagnostic(fmt.Sprintf("%s names no merge commit for pull request %d", r.Job.Forge, number),
-		"The job can't tell whether that pull request approves this commit. "+nothingChangedMessage,
-		"rerun the job. If it fails again, run the workflow manually")
+	if r.branch, err = r.Forge.DefaultBranch(ctx); err != nil {
+		return err
+	}
+	r.history, err = r.Commits.History(ctx, r.branch.HeadCommit)
+	r.merges = lists.Filter(merged, func(p forge.PullRequest) bool { return p.TargetBranch == r.branch.Name })
+	slices.SortStableFunc(r.merges, func(a, b forge.PullRequest) int { // Merges can have the same time.
+		return cmp.Or(b.MergedAt.Compare(a.MergedAt),
+			slices.Index(r.history, a.MergeCommit)-slices.Index(r.history, b.MergeCommit))
+	})
+	return err
+}
+
+// mergesBefore returns the recent merges that precede pull, newest first. All of them precede an open pull request.
+func (r *Runner) mergesBefore(pull forge.PullRequest) []forge.PullRequest {
+	return r.merges[slices.IndexFunc(r.merges, func(p forge.PullRequest) bool { return p.Number == pull.Number })+1:]
+}
+
+// isHeadAMerge reports whether the default branch's newest commit is the result of a pull request.
+func (r *Runner) isHeadAMerge(ctx context.Context) (bool, error) {
+	if slices.ContainsFunc(r.merges, func(p forge.PullRequest) bool { return p.MergeCommit == r.branch.HeadCommit }) {
+		return true, nil
+	}
+	number, err := r.Forge.FindRebasedMerge(ctx, r.branch.HeadCommit)
+	return slices.ContainsFunc(r.merges, func(p forge.PullRequest) bool { return p.Number == number }), err
+}
+
+// findCommitOfMerge returns the default branch's commit right after a merge, or "" if the branch no longer has it.
+func (r *Runner) findCommitOfMerge(ctx context.Context, pull forge.PullRequest) (string, error) {
+	if slices.Contains(r.history, pull.MergeCommit) {
+		return pull.MergeCommit, nil
+	}
+	for _, commit := range r.history {
+		if number, err := r.Forge.FindRebasedMerge(ctx, commit); err != nil || number == pull.Number {
+			return commit, err
+		}
+	}
+	return "", nil
+}
+
+// pendingMerge is a merged pull request that has no result, or whose retry somebody has asked for.
+type pendingMerge struct {
+	pull    forge.PullRequest
+	comment *comment
+}
+
+// findPendingMerges returns the merges after the newest one that has a result, oldest first.
+func (r *Runner) findPendingMerges(ctx context.Context) (pending []pendingMerge, err error) {
+	for i, pull := range r.merges {
+		c, err := r.findLatestJobComment(ctx, pull.Number)
+		if err != nil {
+			return nil, err
+		}
+		asked, err := r.findCommands(ctx, pull, c)
+		if err != nil {
+			return nil, err
+		}
+		status := c.statusIgnoringSignature()
+		// The retry of an older merge would undo the later ones.
+		isRetried := i == 0 && asked.lastID > c.LastCommandID && !status.hasSucceeded()
+		if status.hasMergeResult() && !isRetried {
+			break
+		}
+		c.LastCommandID = asked.lastID
+		pending = slices.Insert(pending, 0, pendingMerge{pull: pull, comment: c})
+		if isRetried && status.hasMergeResult() {
+			break
+		}
+	}
+	return pending, nil
 }

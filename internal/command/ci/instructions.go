@@ -5,7 +5,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/review"
 )
 
-const failingPlanWarning = "\n\n> [!CAUTION]\n> An apply of this plan would fail, so this job has failed."
+const failingPlanWarning = "\n\n> [!CAUTION]\n> An apply of this plan would fail."
 
 // warningIfApplyWouldFail returns the alert for the top of a comment if an apply of the plan would fail, and otherwise "".
 func (p *Plan) warningIfApplyWouldFail() string {
@@ -14,10 +14,6 @@ func (p *Plan) warningIfApplyWouldFail() string {
 	}
 	return ""
 }
-
-// errorIfApplyWouldFail returns ErrJobFailedAndLogged if an apply of the plan would fail, which also fails the pull
-// request's job.
-func (p *Plan) errorIfApplyWouldFail() error { return Result{Failed: p.ExpectedOutcome.Fails()}.Err() }
 
 // HowToApply returns the instructions at the end of a plan's comment.
 func HowToApply(request Request, effects review.Effects, expected outcome.Result, mergeApproves bool) string {
@@ -38,7 +34,8 @@ func HowToApply(request Request, effects review.Effects, expected outcome.Result
 // failingPlanInstructions returns the instructions for a plan whose apply will fail. A pull request may still have to
 // be merged, since it can repair one of several failures, or have nothing to do with them.
 func failingPlanInstructions(needsApproval, mergeApproves bool) string {
-	const fixFirst = "**Fix the failure first.** Follow the remedies above, then push the fix or rerun this job.\n\n" +
+	const fixFirst = "**Fix the failure first.** Follow the remedies above, then push the fix, or comment `" +
+		retryCommand + "`.\n\n" +
 		"If this pull request has not caused the failure and can't wait, for example " +
 		"because it repairs another failure, "
 	const stillFails = " Later jobs fail until the remaining problems are fixed. " +

@@ -77,17 +77,15 @@ Include %q
 `
 
 // WriteKeysAndSSHConfig stores the keys in a private directory, with an SSH configuration that trusts only the hosts in the file
-// knownHosts. That configuration includes runnerConfig, or else ~/.ssh/config, for users, ports and jump hosts.
+// knownHosts. That configuration includes the absolute path runnerConfig, or else
+// ~/.ssh/config, for users, ports and jump hosts.
 func (s Secrets) WriteKeysAndSSHConfig(directory, knownHosts, runnerConfig string) (KeyFiles, error) {
 	hostKeys, err := os.ReadFile(knownHosts)
 	if err != nil {
 		return KeyFiles{}, newDiagnostic("The file with the SSH host keys can't be read", err.Error()+".",
 			"commit the file known_hosts next to the configuration. To generate it: requeen init -ci=FORGE")
 	}
-	include := "~/.ssh/config"
-	if runnerConfig != "" {
-		include, err = filepath.Abs(runnerConfig)
-	}
+	include := cmp.Or(runnerConfig, "~/.ssh/config")
 	write := func(name, text string) string {
 		path := filepath.Join(directory, name)
 		// ssh needs a final newline, which a pasted key lacks.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/rules/review"
-	"github.com/requeen/requeen/internal/world/forge"
 )
 
 // manualRunDigest identifies the plan of a manual run, as HASH.TIME or HASH.TIME.TIME.BACKUP. Nothing is stored between
@@ -35,7 +34,7 @@ func (r *Runner) computeManualRunDigest(request Request, effects review.Effects,
 	interruptions := effects.InterruptionDigests()
 	effects.Interruptions = nil // A scheduled backup may make some of them unnecessary, so the hash omits them.
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %s %q %s %d",
-		r.ConfigDir, r.Job.Commit, []string(request), effects.Digest(), plannedAt.Unix()))
+		r.ConfigDir, r.branch.HeadCommit, []string(request), effects.Digest(), plannedAt.Unix()))
 	backups := review.Effects{Backup: effects.Backup, BackupsAsOf: effects.BackupsAsOf}
 	return manualRunDigest{
 		requestAndEffectsHash: fmt.Sprintf("%x", sum[:16]), deletedBackupsHash: effects.DeletionsDigest(),
@@ -80,14 +79,17 @@ func parseDigest(text string) (manualRunDigest, error) {
 	}
 	if d.requestAndEffectsHash == "" || d.String() != text {
 		return manualRunDigest{}, newDiagnostic("This is not the digest of a manual run", nothingChangedMessage,
-			"run the workflow without a digest, and copy the digest from the last line of its log")
+			"start a manual run without a digest, and copy the digest from the last line of its log")
 	}
 	return d, nil
 }
 
 // manualRunInstructions returns the text that says how to apply a plan in a manual run. It ends with the digest.
 func (r *Runner) manualRunInstructions(request Request, p *Plan) string {
-	text := "To apply this plan, run the workflow manually on " + r.Job.Branch + " with:\n"
+	if r.trustedTree != r.branch.HeadCommit {
+		return "The default branch has later commits. To plan and apply the newest one, start a manual run."
+	}
+	text := "To apply this plan, start a manual run with:\n"
 	if len(request) > 0 {
 		text += "  request: " + request.String() + "\n"
 	} else {
@@ -107,16 +109,14 @@ func (r *Runner) planOrApplyManualRun(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.trust(ctx, r.branch.HeadCommit); err != nil {
+		return err
+	}
 	p, result := r.Cluster.Plan(ctx, request, given.backupChoice)
 	if p == nil {
 		return ErrJobFailedAndLogged
 	}
-	// The merges are read before the branch, so that the job's commit contains them all.
-	merged, err := r.recentMerges(ctx)
-	if err != nil {
-		return err
-	}
-	if branch, err := r.Forge.DefaultBranch(ctx); err != nil || branch.HeadCommit != r.Job.Commit {
+	if branch, err := r.Forge.DefaultBranch(ctx); err != nil || branch.HeadCommit != r.branch.HeadCommit {
 		return cmp.Or(err, newDiagnostic("A later commit has superseded this run", nothingChangedMessage,
 			"start a new manual run"))
 	}
@@ -124,7 +124,7 @@ func (r *Runner) planOrApplyManualRun(ctx context.Context) error {
 		r.logf("\n%s %s", nothingChangedMessage, r.manualRunInstructions(request, p))
 		return result.Err()
 	}
-	notes, err := r.Forge.CommitNotes(ctx, r.Job.Commit)
+	notes, err := r.Forge.CommitNotes(ctx, r.branch.HeadCommit)
 	if err != nil {
 		return err
 	}
@@ -142,11 +142,11 @@ func (r *Runner) planOrApplyManualRun(ctx context.Context) error {
 		r.logf("\n%s %s\n%s", reason, nothingChangedMessage, r.manualRunInstructions(request, p))
 		return ErrJobFailedAndLogged
 	}
-	waiting, err := r.findUnappliedMergesWithRequest(ctx, merged, request)
+	waiting, err := r.findUnappliedMergesWithRequest(ctx, request)
 	if err != nil {
 		return err
 	}
-	if err := r.Forge.AddCommitNote(ctx, r.Job.Commit, note); err != nil {
+	if err := r.Forge.AddCommitNote(ctx, r.branch.HeadCommit, note); err != nil {
 		return err
 	}
 	reviewed := p.Effects
@@ -168,7 +168,7 @@ type mergeAwaitingManualRun struct {
 }
 
 // applyManually applies the plan, and writes the result to the comments of the waiting merges. It first marks their
-// requests as started, so that no rerun of their jobs repeats a request if this job is killed.
+// requests as started, so that no later pass repeats a request if this job is killed.
 func (r *Runner) applyManually(ctx context.Context, waiting []mergeAwaitingManualRun, reviewed review.Effects) error {
 	for _, merge := range waiting {
 		if mayBeRepeated := merge.hasRequest && !merge.runOnlyContinuesRequest; !mayBeRepeated {
@@ -185,9 +185,9 @@ func (r *Runner) applyManually(ctx context.Context, waiting []mergeAwaitingManua
 	}
 	var unreported error
 	for _, merge := range waiting {
-		outcome, message := statusApplied, "A manual run has applied commit "+r.Job.Commit+"."
+		outcome, message := statusApplied, "A manual run has applied commit "+r.branch.HeadCommit+"."
 		if result.Failed {
-			outcome, message = statusApplyFailed, "A manual run of commit "+r.Job.Commit+" has failed."
+			outcome, message = statusApplyFailed, "A manual run of commit "+r.branch.HeadCommit+" has failed."
 		} else if merge.runOnlyContinuesRequest {
 			outcome = statusNotRepeated
 			message += " That run has not repeated the request. " +
@@ -201,11 +201,9 @@ func (r *Runner) applyManually(ctx context.Context, waiting []mergeAwaitingManua
 
 // findUnappliedMergesWithRequest returns the unapplied merges that have the same request, or whose started request is
 // continued by it.
-func (r *Runner) findUnappliedMergesWithRequest(
-	ctx context.Context, merged []forge.PullRequest, request Request,
-) ([]mergeAwaitingManualRun, error) {
+func (r *Runner) findUnappliedMergesWithRequest(ctx context.Context, request Request) ([]mergeAwaitingManualRun, error) {
 	var waiting []mergeAwaitingManualRun
-	for _, pull := range merged {
+	for _, pull := range r.merges {
 		c, err := r.findLatestJobComment(ctx, pull.Number)
 		if err != nil {
 			return nil, err
@@ -214,11 +212,11 @@ func (r *Runner) findUnappliedMergesWithRequest(
 		if isUnrelated || c.statusIgnoringSignature() == statusApplied {
 			continue
 		}
-		files, err := r.findAddedOrEditedRequestFiles(ctx, pull.Number)
+		files, err := r.findAddedOrEditedRequestFiles(ctx, r.trustedRoot, pull.Number)
 		if err != nil {
 			return nil, err
 		}
-		own, err := r.readSingleRequestFile(files)
+		own, err := r.readSingleRequestFile(r.trustedRoot, files)
 		isWithdrawn := len(own) == 0 && len(c.Request) > 0
 		if err != nil || isWithdrawn {
 			continue

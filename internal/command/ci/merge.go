@@ -3,30 +3,79 @@ package ci
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-// handlePush runs the job of a new commit on the default branch, which is a merge or a direct push.
-func (r *Runner) handlePush(ctx context.Context) error {
-	pull, err := r.findMergeOfJob(ctx)
-	if err != nil {
-		return err
+// applyPendingMerges applies or refuses the pending merges, in order. If the newest commit is a direct push that no
+// pass has checked, it checks that instead.
+func (r *Runner) applyPendingMerges(ctx context.Context) error {
+	checkedNote := "requeen ci has checked this push for " + r.ConfigDir
+	for attempt := 1; ; attempt++ {
+		isMerge, err := r.isHeadAMerge(ctx)
+		if err != nil {
+			return err
+		}
+		if isMerge {
+			return r.forEachPendingMerge(ctx, r.planAndApplyOrRefuseMerge)
+		}
+		notes, err := r.Forge.CommitNotes(ctx, r.branch.HeadCommit)
+		if err != nil || slices.Contains(notes, checkedNote) || r.IsManual { // A manual run plans that commit itself.
+			return err
+		}
+		if attempt == maxMergeLookups {
+			break
+		}
+		<-r.After(mergeLookupDelay)
+		if err := r.readDefaultBranch(ctx); err != nil {
+			return err
+		}
 	}
-	if isSuperseded, err := r.isSupersededByLaterCommit(ctx, pull); isSuperseded || err != nil {
-		return err
+	superseded := r.forEachPendingMerge(ctx, r.refuseSupersededMerge)
+	if superseded != nil && !errors.Is(superseded, ErrJobFailedAndLogged) {
+		return superseded
 	}
-	if pull.Number == 0 {
-		return cmp.Or(r.checkDirectPushNeedsNoApproval(ctx),
-			r.checkEarlierRequestsHaveResults(ctx, placeholderPullMergedAt(r.Forge.ServerTime())))
+	failure := r.logError(r.checkDirectPushNeedsNoApproval(ctx))
+	return cmp.Or(r.Forge.AddCommitNote(ctx, r.branch.HeadCommit, checkedNote), superseded, failure)
+}
+
+// forEachPendingMerge calls conclude for each pending merge, oldest first. To keep that order, it stops at an error
+// that has left a merge without a result.
+func (r *Runner) forEachPendingMerge(ctx context.Context, conclude func(context.Context, pendingMerge) error) error {
+	pending, failure := r.findPendingMerges(ctx)
+	for _, m := range pending {
+		err := conclude(ctx, m)
+		if err != nil && !errors.Is(err, ErrJobFailedAndLogged) {
+			return err
+		}
+		failure = cmp.Or(failure, err)
 	}
-	return cmp.Or(r.planAndApplyOrRefuseMerge(ctx, pull), r.checkEarlierRequestsHaveResults(ctx, pull))
+	return failure
+}
+
+// refuseSupersededMerge concludes a merge that a direct push has followed, and may have reverted.
+func (r *Runner) refuseSupersededMerge(ctx context.Context, m pendingMerge) error {
+	const message = "A direct push has superseded this merge. To plan and apply the newest commit, start a manual run."
+	switch c := m.comment; {
+	case c.id == 0:
+		return nil
+	case len(c.Request) == 0 && !c.hasEffects():
+		return r.writeMergeResultToComment(ctx, c, statusRefused, message)
+	}
+	r.logf("\nError: Pull request %d is not applied. %s", m.pull.Number, message)
+	return r.reportRefusal(ctx, m.comment, message)
 }
 
 // checkDirectPushNeedsNoApproval applies nothing, and fails if the commit's plan would need an approval.
 func (r *Runner) checkDirectPushNeedsNoApproval(ctx context.Context) error {
+	r.logf("\n== Commit %s ==", r.branch.HeadCommit)
+	if err := r.trust(ctx, r.branch.HeadCommit); err != nil {
+		return err
+	}
 	p, result := r.Cluster.Plan(ctx, nil, review.Effects{})
 	if p == nil {
 		return ErrJobFailedAndLogged
@@ -43,7 +92,7 @@ func (r *Runner) checkDirectPushNeedsNoApproval(ctx context.Context) error {
 	return ErrJobFailedAndLogged
 }
 
-// plannedMerge is the job's own merge, after it has been planned.
+// plannedMerge is a merge that has been planned.
 type plannedMerge struct {
 	pull         forge.PullRequest
 	comment      *comment
@@ -56,48 +105,40 @@ type plannedMerge struct {
 	allUnappliedMerges, earlierUnappliedMerges []unappliedMerge
 }
 
-// planAndApplyOrRefuseMerge plans a merged pull request, and applies or refuses the plan.
-func (r *Runner) planAndApplyOrRefuseMerge(ctx context.Context, pull forge.PullRequest) error {
-	c, err := r.findLatestJobComment(ctx, pull.Number)
+// planAndApplyOrRefuseMerge plans the commit of a merge, and applies or refuses the plan.
+func (r *Runner) planAndApplyOrRefuseMerge(ctx context.Context, m pendingMerge) error {
+	pull, c := m.pull, m.comment
+	if c.id == 0 && pull.Number != r.merges[0].Number {
+		// It may be older than the pipeline. The next merge's plan has its changes, and so shows whether they are missing.
+		return r.refuseIfItHasRequest(ctx, m)
+	}
+	r.logf("\n== Merge of pull request %d ==", pull.Number)
+	commit, err := r.findCommitOfMerge(ctx, pull)
 	if err != nil {
 		return err
 	}
-	if c.Status == statusApplied {
-		r.logf("Pull request %d was already applied. %s", pull.Number, nothingChangedMessage)
-		return r.checkNoConfigLeftUnapplied(ctx, pull, c, nil)
+	if commit == "" {
+		return r.refuseForError(ctx, c, errors.New("the default branch does not have the commit of this merge"))
 	}
-	files, err := r.findAddedOrEditedRequestFiles(ctx, pull.Number)
+	if err := r.trust(ctx, commit); err != nil {
+		return r.refuseForError(ctx, c, err)
+	}
+	files, err := r.findAddedOrEditedRequestFiles(ctx, r.trustedRoot, pull.Number)
 	if err != nil {
 		return err
 	}
-	var reviewed review.Effects
-	if c.Commit == pull.HeadCommit {
-		reviewed = c.Effects
+	request, err := r.readSingleRequestFile(r.trustedRoot, files)
+	if err != nil {
+		return r.refuseForError(ctx, c, err)
 	}
-	hasStarted := c.statusIgnoringSignature().hasApplyStarted()
-	request, p, result := r.planRequestFiles(ctx, files, reviewed, hasStarted)
-	if ctx.Err() != nil { // The comment gets no result, so later jobs report the request.
-		return ctx.Err()
-	}
-	// While the plan waited for the lock, other jobs may have run.
-	if isSuperseded, err := r.isSupersededByLaterCommit(ctx, pull); isSuperseded || err != nil {
-		return err
-	}
-	if c, err = r.findLatestJobComment(ctx, pull.Number); err != nil || c.Status == statusApplied {
-		return err
-	}
-	if c.statusIgnoringSignature().hasApplyStarted() != hasStarted { // The plan is for the request instead of its continuation.
-		return r.planAndApplyOrRefuseMerge(ctx, pull)
+	p, result := r.planMerge(ctx, m, request)
+	// While the plan waited for the lock, a pass on another machine may have concluded the merge.
+	if now, err := r.findLatestJobComment(ctx, pull.Number); err != nil || now.Status != c.Status {
+		return cmp.Or(err, errors.New("another pass is working on the same merges. Let only one run at a time"))
 	}
 	if p == nil {
-		return r.reportRefusal(ctx, c,
-			"Planning has failed. Rerun the job once the error below is resolved."+failedOutputMarkdown(result.Output))
+		return r.reportRefusal(ctx, c, "Planning has failed. "+retryAdvice+failedOutputMarkdown(result.Output))
 	}
-	unfinished, err := r.findUnfinishedRequests(ctx, pull)
-	if err != nil {
-		return err
-	}
-	c.EarlierRequestsConcluded = len(unfinished) == 0
 	earlier, err := r.findUnappliedMergesBefore(ctx, pull, request, p)
 	if err != nil {
 		return err
@@ -106,6 +147,39 @@ func (r *Runner) planAndApplyOrRefuseMerge(ctx context.Context, pull forge.PullR
 		pull: pull, comment: c, requestFiles: files, request: request,
 		plan: p, planResult: result, allUnappliedMerges: earlier, earlierUnappliedMerges: mergesInPlan(earlier, p),
 	})
+}
+
+// planMerge plans a merge's request from the reviewed backup. If an earlier pass has started the request, it plans its
+// continuation instead.
+func (r *Runner) planMerge(ctx context.Context, m pendingMerge, request Request) (*Plan, Result) {
+	var reviewed review.Effects
+	if m.comment.Commit == m.pull.HeadCommit {
+		reviewed = m.comment.Effects
+	}
+	if m.comment.statusIgnoringSignature().hasApplyStarted() && len(request) > 0 {
+		request, reviewed = request.requestAfterInterruption(), review.Effects{Boots: reviewed.Boots}
+	}
+	return r.Cluster.Plan(ctx, request, reviewed)
+}
+
+// refuseIfItHasRequest refuses a merge that was never planned if it has a request, which no later plan would show.
+func (r *Runner) refuseIfItHasRequest(ctx context.Context, m pendingMerge) error {
+	changed, err := r.Forge.ChangedFiles(ctx, m.pull.Number)
+	isRequest := func(f forge.ChangedFile) bool { return f.HasNewContent && r.isRequestFile(f.Path) }
+	if err != nil || !slices.ContainsFunc(changed, isRequest) {
+		return err
+	}
+	return r.refuseForError(ctx, m.comment, fmt.Errorf("pull request %d was merged before its request was planned. "+
+		"To apply the request, start a manual run with it", m.pull.Number))
+}
+
+func (r *Runner) refuseForError(ctx context.Context, c *comment, cause error) error {
+	if ctx.Err() != nil { // The merge stays pending.
+		return ctx.Err()
+	}
+	output := failedResult(cause).Output
+	r.logf("%s", output)
+	return r.reportRefusal(ctx, c, failedOutputMarkdown(output))
 }
 
 func (r *Runner) applyIfApproved(ctx context.Context, m plannedMerge) error {
@@ -119,23 +193,15 @@ func (r *Runner) applyIfApproved(ctx context.Context, m plannedMerge) error {
 		return r.writeMergeResultToComment(ctx, m.comment, statusRefused,
 			driftMessage+collapsedCodeBlock("The drift", m.planResult.Output))
 	}
-	approved := m.comment.Effects
 	reason, err := r.whyMergeDoesNotApprovePlan(ctx, m.pull, m.comment, m.request, m.plan)
-	mayCombine := len(m.earlierUnappliedMerges) > 0 && len(m.request) == 0
 	if err == nil && reason == "" {
 		reason, err = r.whyEarlierMergesNeedOwnApproval(ctx, m)
-	} else if err == nil && mayCombine {
-		merges := slices.Clone(m.earlierUnappliedMerges)
-		if !isUnrelated {
-			merges = append(merges, unappliedMerge{pull: m.pull, comment: m.comment})
-		}
-		approved, reason, err = r.combineApprovedEffectsOfMerges(ctx, merges, m.comment, m.plan)
 	}
 	switch {
 	case err != nil:
 		return err
 	case reason == "":
-		return r.applyAndReport(ctx, m, approved)
+		return r.applyAndReport(ctx, m, m.comment.Effects)
 	case needsApproval(m.request, m.plan.Effects):
 		return r.refuseUnapproved(ctx, m, reason)
 	}
@@ -179,15 +245,16 @@ func (r *Runner) finishMergeNeedingNoApproval(ctx context.Context, m plannedMerg
 // reportRefusal writes to the comment that the job has changed nothing, and returns an error.
 func (r *Runner) reportRefusal(ctx context.Context, c *comment, message string) error {
 	next := statusRefused
-	if c.statusIgnoringSignature().hasApplyStarted() { // A further rerun must also know that the apply has started.
+	if c.statusIgnoringSignature().hasApplyStarted() { // A retry must also know that the apply has started.
 		next = statusApplyFailed
 	}
 	c.FoundOnlyDrift = false
 	return cmp.Or(r.writeMergeResultToComment(ctx, c, next, "The last job has changed nothing. "+message), ErrJobFailedAndLogged)
 }
 
-const applyingMessage = "If no job is running, the job was killed before it could report its result. " +
-	"Rerun the merge's job to see the remaining steps."
+const retryAdvice = "Unless another merge has followed, you can try again with the comment `" + retryCommand + "`."
+
+const applyingMessage = "If no job is running, the job was killed before it could report its result."
 
 func (r *Runner) applyAndReport(ctx context.Context, m plannedMerge, approved review.Effects) error {
 	m.comment.OmitsConfiguration = m.plan.OmitsConfiguration
@@ -197,7 +264,7 @@ func (r *Runner) applyAndReport(ctx context.Context, m plannedMerge, approved re
 	result := r.Cluster.Apply(ctx, approved)
 	next, message := statusApplied, collapsedCodeBlock("Log", result.Output)
 	if result.Failed {
-		next, message = statusApplyFailed, "Rerun the job to see the remaining steps."+failedOutputMarkdown(result.Output)
+		next, message = statusApplyFailed, retryAdvice+failedOutputMarkdown(result.Output)
 	}
 	err := cmp.Or(r.writeMergeResultToComment(ctx, m.comment, next, message),
 		r.commentResultOnEarlierMerges(ctx, m.earlierUnappliedMerges, m.pull.Number, next), result.Err())

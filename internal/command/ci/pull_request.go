@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -12,93 +13,135 @@ import (
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-// planPullRequest runs the job of an open pull request: it validates, plans, and writes the comment.
-func (r *Runner) planPullRequest(ctx context.Context) error {
-	pull, isCurrent, err := r.fetchCurrentPullRequest(ctx)
-	if !isCurrent {
-		return err
+// planPullRequests plans each open pull request whose comment is out of date. The failure of a plan shows in its comment
+// and status, and does not fail the pass.
+func (r *Runner) planPullRequests(ctx context.Context) error {
+	open, failure := r.Forge.OpenPullRequests(ctx)
+	for _, pull := range open {
+		if pull.TargetBranch == r.branch.Name && ctx.Err() == nil {
+			failure = cmp.Or(failure, r.logError(r.updatePullRequest(ctx, pull)))
+		}
 	}
-	if pull.TargetBranch != r.defaultBranch {
-		r.logf("This pull request is only validated, since its target is not %s.", r.defaultBranch)
-		return Validate(ctx, r.Cluster).Err()
-	}
-	files, err := r.findAddedOrEditedRequestFiles(ctx, pull.Number)
-	if err != nil {
-		return err
-	}
-	var request Request
-	var p *Plan
-	result := Validate(ctx, r.Cluster)
-	if !result.Failed {
-		request, p, result = r.planRequestFiles(ctx, files, review.Effects{}, false)
-	}
-	// The pull request may have changed during planning.
-	if pull, isCurrent, err = r.fetchCurrentPullRequest(ctx); !isCurrent {
-		return err
-	}
+	return cmp.Or(ctx.Err(), failure)
+}
+
+func (r *Runner) updatePullRequest(ctx context.Context, pull forge.PullRequest) error {
 	c, err := r.findLatestJobComment(ctx, pull.Number)
 	if err != nil {
 		return err
 	}
+	asked, err := r.findCommands(ctx, pull, c)
+	if err != nil {
+		return err
+	}
+	if isStale, err := r.isOutOfDate(ctx, pull, c, asked); err != nil || !isStale {
+		return err
+	}
+	r.logf("\n== Pull request %d ==", pull.Number)
+	proposed, planErr := r.planProposal(ctx, pull, asked)
+	if now, err := r.Forge.PullRequest(ctx, pull.Number); err != nil || !now.IsOpen || now.HeadCommit != pull.HeadCommit {
+		r.logf("The comment is left for the next pass.")
+		return err
+	}
+	if isFaultOfFiles(planErr) {
+		proposed.Result = failedResult(planErr)
+		r.logf("%s", proposed.Result.Output)
+	} else if planErr != nil {
+		return planErr
+	}
+	shown, err := r.recordProposal(ctx, pull, c, proposed)
+	if err != nil {
+		return err
+	}
+	r.logf("%s", shown.description)
+	status := forge.Status{Name: path.Join("requeen", r.ConfigDir), State: shown.state, Description: shown.description}
+	err = r.Forge.SetStatus(ctx, pull, status)
+	if !forge.IsTemporary(err) { // Otherwise the next pass tries again.
+		c.PlannedMerge, c.LastCommandID = r.testMergeName(pull), asked.lastID
+	}
+	return cmp.Or(r.writeComment(ctx, c, shown.status, shown.message), err)
+}
+
+func (r *Runner) testMergeName(pull forge.PullRequest) string {
+	return r.branch.HeadCommit + "+" + pull.HeadCommit
+}
+
+// isOutOfDate reports whether an open pull request needs a new plan.
+func (r *Runner) isOutOfDate(ctx context.Context, pull forge.PullRequest, c *comment, asked commands) (bool, error) {
+	switch {
+	case c.PlannedMerge != r.testMergeName(pull), asked.lastID > c.LastCommandID:
+		return true, nil
+	case c.Status != statusPlanned:
+		return false, nil
+	case !c.ExpiresAt.IsZero() && r.Now().After(c.ExpiresAt):
+		return true, nil
+	case c.HasOnlyVoidApprovals:
+		_, rejections, err := r.findApprover(ctx, pull, c)
+		return len(rejections) == 0, err
+	}
+	return false, nil
+}
+
+// verdict is what the comment and the commit status of an open pull request say.
+type verdict struct {
+	status      pullRequestStatus
+	message     string
+	state       forge.State
+	description string
+}
+
+// recordProposal puts the plan of a pull request into c, and returns the verdict on it.
+func (r *Runner) recordProposal(ctx context.Context, pull forge.PullRequest, c *comment, proposed proposal) (verdict, error) {
+	p := proposed.Plan
 	if p == nil {
 		c.planMarkdown = "" // The record stays, so that an approval outlasts a temporary failure.
-		message := fmt.Sprintf("requeen could not plan commit %s.%s", r.Job.Commit, failedOutputMarkdown(result.Output))
-		return cmp.Or(r.writeComment(ctx, c, statusPlanFailed, message), ErrJobFailedAndLogged)
+		return verdictWithoutPlan(pull, proposed), nil
 	}
-	isUnrelated, err := r.hasEffectsWithoutInputChange(ctx, pull.Number, files, p)
+	isUnrelated, err := r.hasEffectsWithoutInputChange(ctx, pull.Number, proposed.requestFiles, p)
 	if err != nil {
-		return err
+		return verdict{}, err
 	}
+	v := verdict{status: statusPlanned, state: forge.Success, description: "The comment shows the plan."}
 	if isUnrelated {
-		return cmp.Or(r.commentOnUnrelatedEffects(ctx, c, p, result.Output), p.errorIfApplyWouldFail())
+		v.message, err = r.recordUnrelatedEffects(ctx, pull, c, proposed)
+	} else {
+		v.message, err = r.recordPlan(ctx, pull, c, proposed)
 	}
-	renamed, err := r.findChangedRequestFiles(ctx, pull.Number, isOnlyRenamed)
-	if err != nil {
-		return err
+	if p.ExpectedOutcome.Fails() {
+		v.state, v.description = forge.Failure, "An apply of this plan would fail."
+	} else if c.HasOnlyVoidApprovals { // An automatic merge has to wait.
+		v.state, v.description = forge.Pending, voidApprovalsMessage
 	}
-	if len(renamed) > 0 {
-		p.Markdown = renamedRequestMessage + redactedCodeBlock(words.List(renamed)) + p.Markdown
-	}
-	return cmp.Or(r.writePlanToComment(ctx, pull, c, request, p), p.errorIfApplyWouldFail())
+	return v, err
 }
 
-// fetchCurrentPullRequest fetches the job's pull request. isCurrent reports whether it is still open and has no newer
-// commit, so that the job may write its comment.
-func (r *Runner) fetchCurrentPullRequest(ctx context.Context) (pull forge.PullRequest, isCurrent bool, err error) {
-	if pull, err = r.Forge.PullRequest(ctx, r.Job.PullRequestNumber); err != nil {
-		return pull, false, err
+func verdictWithoutPlan(pull forge.PullRequest, proposed proposal) verdict {
+	if len(proposed.NeedsLivePlan) == 0 {
+		return verdict{
+			status: statusPlanFailed, state: forge.Failure, description: "The plan failed.",
+			message: fmt.Sprintf("requeen could not plan commit %s. To try again, comment `%s`.%s",
+				pull.HeadCommit, retryCommand, failedOutputMarkdown(proposed.Result.Output)),
+		}
 	}
-	isCurrent = pull.IsOpen && pull.HeadCommit == r.Job.Commit
-	if !isCurrent {
-		r.logf("The pull request is closed or has a newer commit, so this job does not update the comment.")
+	return verdict{
+		status: statusNeedsLivePlan, state: forge.Pending, description: "A maintainer has to allow a live plan.",
+		message: "This plan needs more than an observation of the swarm:" +
+			redactedCodeBlock(strings.Join(proposed.NeedsLivePlan, "\n")) +
+			"A live plan gives this commit's configuration the keys to the hosts and the backups. " +
+			"A maintainer who has read all its changes can allow that with this comment:" +
+			redactedCodeBlock(livePlanCommand+pull.HeadCommit),
 	}
-	return pull, isCurrent, nil
 }
 
-// planRequestFiles reads the request from a pull request's request files, and plans it. If an earlier job has started
-// the request, planRequestFiles plans its continuation instead, but still returns the original request.
-func (r *Runner) planRequestFiles(
-	ctx context.Context, files []string, reviewed review.Effects, hasStarted bool,
-) (Request, *Plan, Result) {
-	request, err := r.readSingleRequestFile(files)
-	if err != nil {
-		r.logf("Error: %v", err)
-		return nil, nil, Result{Failed: true, Output: "Error: " + err.Error()}
-	}
-	toPlan := request
-	if hasStarted && len(request) > 0 {
-		toPlan, reviewed = request.requestAfterInterruption(), review.Effects{Boots: reviewed.Boots}
-	}
-	p, result := r.Cluster.Plan(ctx, toPlan, reviewed)
-	return request, p, result
-}
-
-// writePlanToComment writes a plan to the comment. Earlier approvals stay valid if the commit, the request and the effects are
-// unchanged.
-func (r *Runner) writePlanToComment(ctx context.Context, pull forge.PullRequest, c *comment, request Request, p *Plan) error {
-	previous := c.record
-	c.record = record{Commit: r.Job.Commit, Request: request, Effects: p.Effects}
+// recordPlan puts a plan into the comment, and returns the message above it. Earlier approvals stay valid if the commit,
+// the request and the effects are unchanged.
+func (r *Runner) recordPlan(ctx context.Context, pull forge.PullRequest, c *comment, proposed proposal) (string, error) {
+	previous, p, request := c.record, proposed.Plan, proposed.request
+	c.record = record{Commit: pull.HeadCommit, Request: request, Effects: p.Effects}
 	c.planMarkdown = p.Markdown
+	if len(proposed.renamedRequestFiles) > 0 {
+		c.planMarkdown = renamedRequestMessage + redactedCodeBlock(words.List(proposed.renamedRequestFiles)) + c.planMarkdown
+	}
 	if p.Lifetime > 0 {
 		c.ExpiresAt = p.PlannedAt.Add(p.Lifetime)
 	}
@@ -118,16 +161,18 @@ func (r *Runner) writePlanToComment(ctx context.Context, pull forge.PullRequest,
 	message += p.warningIfApplyWouldFail()
 	if c.ShownAt.IsZero() { // The time at which the effects became visible is known only from the forge's response.
 		if err := r.writeComment(ctx, c, statusPlanned, message); err != nil {
-			return err
+			return "", err
 		}
 		c.ShownAt = r.Forge.ServerTime()
 	}
 	warning, err := r.warnIfNoApprovalCounts(ctx, pull, c)
-	return cmp.Or(r.writeComment(ctx, c, statusPlanned, message+warning), err)
+	c.HasOnlyVoidApprovals = warning != ""
+	return message + warning, err
 }
 
-// warnIfNoApprovalCounts returns a warning for the comment if the pull request has approvals of which none counts. If the forge
-// would then merge it automatically, nobody might read the warning, so warnIfNoApprovalCounts also returns an error.
+const voidApprovalsMessage = "No approval so far counts, so a merge would not be applied."
+
+// warnIfNoApprovalCounts returns a warning for the comment if the pull request has approvals of which none counts.
 func (r *Runner) warnIfNoApprovalCounts(ctx context.Context, pull forge.PullRequest, c *comment) (warning string, err error) {
 	if r.MergeCountsAsApproval || !needsApproval(c.Request, c.Effects) {
 		return "", nil
@@ -140,33 +185,23 @@ func (r *Runner) warnIfNoApprovalCounts(ctx context.Context, pull forge.PullRequ
 	if r.Job.Forge == forge.GitLab {
 		remedy += " A reviewer who has already approved must revoke that approval first."
 	}
-	if pull.HasAutoMerge {
-		remedy += " To prevent an automatic merge, this job fails. Rerun it after the approval."
-		err = ErrJobFailedAndLogged
-	}
-	const summary = "No approval so far counts, so a merge would not be applied."
-	r.logf("\n%s\n%s\n%s", summary, strings.Join(rejections, "\n"), remedy)
-	return "\n\n> [!WARNING]\n> " + summary + " " + remedy + redactedCodeBlock(strings.Join(rejections, "\n")), err
+	return "\n\n> [!WARNING]\n> " + voidApprovalsMessage + " " + remedy + redactedCodeBlock(strings.Join(rejections, "\n")), nil
 }
 
-// commentOnUnrelatedEffects writes the comment of a pull request that has not caused the effects of its plan. The record
+// recordUnrelatedEffects returns the message for a pull request that has not caused the effects of its plan. The record
 // gets no effects, so an approval of this pull request covers none.
-func (r *Runner) commentOnUnrelatedEffects(ctx context.Context, c *comment, p *Plan, output string) error {
-	earlier, err := r.findUnappliedMergesBefore(ctx, placeholderPullMergedAt(r.Forge.ServerTime()), nil, p)
-	if err != nil {
-		return err
-	}
+func (r *Runner) recordUnrelatedEffects(ctx context.Context, pull forge.PullRequest, c *comment, proposed proposal) (string, error) {
+	p := proposed.Plan
+	earlier, err := r.findUnappliedMergesBefore(ctx, pull, nil, p)
 	message := driftMessage
 	if earlier = mergesInPlan(earlier, p); len(earlier) > 0 {
 		message = describeUnappliedMerges(earlier) + "\nThis pull request changes neither the configuration nor a " +
-			"request. If those changes are still unapplied at its merge, its job applies them with their own " +
-			"approvals, or fails."
+			"request, so its merge does not apply those changes. To apply them, start a manual run."
 	}
-	r.logf("\n%s", message)
-	c.record = record{Commit: r.Job.Commit}
+	c.record = record{Commit: pull.HeadCommit}
 	c.lastPlanTitle, _ = cutTitle(p.Markdown)
 	c.planMarkdown = ""
-	return r.writeComment(ctx, c, statusPlanned, message+p.warningIfApplyWouldFail()+collapsedCodeBlock("The plan", output))
+	return message + p.warningIfApplyWouldFail() + collapsedCodeBlock("The plan", proposed.Result.Output), err
 }
 
 // needsApproval reports whether a plan does more than a scheduled backup does.

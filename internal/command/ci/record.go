@@ -19,12 +19,13 @@ import (
 type pullRequestStatus string
 
 const (
-	statusPlanned     pullRequestStatus = "planned"
-	statusPlanFailed  pullRequestStatus = "plan-failed"
-	statusApplying    pullRequestStatus = "applying"
-	statusApplied     pullRequestStatus = "applied"
-	statusRefused     pullRequestStatus = "refused"
-	statusApplyFailed pullRequestStatus = "apply-failed"
+	statusPlanned       pullRequestStatus = "planned"
+	statusPlanFailed    pullRequestStatus = "plan-failed"
+	statusNeedsLivePlan pullRequestStatus = "needs-live-plan"
+	statusApplying      pullRequestStatus = "applying"
+	statusApplied       pullRequestStatus = "applied"
+	statusRefused       pullRequestStatus = "refused"
+	statusApplyFailed   pullRequestStatus = "apply-failed"
 	// statusNotRepeated means that a manual run has finished an interrupted request without repeating its restore.
 	statusNotRepeated pullRequestStatus = "not-repeated"
 )
@@ -66,8 +67,12 @@ type record struct {
 	OmitsConfiguration bool `json:"omits_configuration,omitempty"`
 	// FoundOnlyDrift is set if the merge's job found effects that belong neither to this merge nor to an earlier one.
 	FoundOnlyDrift bool `json:"found_only_drift,omitempty"`
-	// EarlierRequestsConcluded is set if the merge's job found no earlier request without a result.
-	EarlierRequestsConcluded bool `json:"earlier_requests_concluded,omitempty"`
+	// PlannedMerge names the two commits of the last test merge that a pass has tried to plan, as BASE+HEAD.
+	PlannedMerge string `json:"planned_merge,omitempty"`
+	// LastCommandID is the ID of the newest comment with a command that a pass has followed.
+	LastCommandID int64 `json:"last_command_id,omitempty"`
+	// HasOnlyVoidApprovals is set if the pull request had approvals, of which none counted.
+	HasOnlyVoidApprovals bool `json:"has_only_void_approvals,omitempty"`
 }
 
 func (r record) hasEffects() bool { return !r.Effects.HasOnlyRoutineBackups() || r.EffectsDigest != "" }

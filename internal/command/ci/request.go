@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -96,9 +98,10 @@ func parseRequest(text string) (Request, error) {
 	return request, nil
 }
 
-// findAddedOrEditedRequestFiles returns the request files that a pull request adds or edits, and that the checkout still has.
-func (r *Runner) findAddedOrEditedRequestFiles(ctx context.Context, number int64) ([]string, error) {
-	return r.findChangedRequestFiles(ctx, number, func(file forge.ChangedFile) bool { return file.HasNewContent })
+// findAddedOrEditedRequestFiles returns the request files that a pull request adds or edits, and that the tree in
+// root still has.
+func (r *Runner) findAddedOrEditedRequestFiles(ctx context.Context, root string, number int64) ([]string, error) {
+	return r.findChangedRequestFiles(ctx, root, number, func(file forge.ChangedFile) bool { return file.HasNewContent })
 }
 
 // renamedRequestMessage explains why a renamed request file is ignored. Git also shows a new request as a rename if the
@@ -109,41 +112,47 @@ func isOnlyRenamed(file forge.ChangedFile) bool {
 	return !file.HasNewContent && file.PreviousPath != ""
 }
 
-// findChangedRequestFiles returns the request files whose change in a pull request matches, and that the checkout still
-// has. The paths are relative to the configuration's directory.
+// findChangedRequestFiles returns the request files whose change in a pull request matches, and that the tree in
+// root still has. The paths are relative to the configuration's directory.
 func (r *Runner) findChangedRequestFiles(
-	ctx context.Context, number int64, matches func(forge.ChangedFile) bool,
+	ctx context.Context, root string, number int64, matches func(forge.ChangedFile) bool,
 ) (files []string, err error) {
 	changed, err := r.Forge.ChangedFiles(ctx, number)
 	for _, change := range lists.Filter(changed, matches) {
-		name := change.Path
-		file := strings.TrimPrefix(name, r.ConfigDir+"/")
-		if !strings.HasPrefix(name, path.Join(r.ConfigDir, requestsDirectory)+"/") || isMarkdownOrHidden(file) {
+		if !r.isRequestFile(change.Path) {
 			continue
 		}
-		if _, err := fs.Lstat(r.ConfigDirFS, file); !errors.Is(err, fs.ErrNotExist) {
-			files = append(files, file)
+		if _, err := os.Lstat(filepath.Join(root, change.Path)); !errors.Is(err, fs.ErrNotExist) {
+			files = append(files, strings.TrimPrefix(change.Path, r.ConfigDir+"/"))
 		}
 	}
 	return files, err
 }
 
-func isMarkdownOrHidden(file string) bool {
-	return path.Ext(file) == ".md" || strings.HasPrefix(path.Base(file), ".")
+// isRequestFile reports whether a path in the repository holds a request.
+func (r *Runner) isRequestFile(name string) bool {
+	isMarkdownOrHidden := path.Ext(name) == ".md" || strings.HasPrefix(path.Base(name), ".")
+	return strings.HasPrefix(name, path.Join(r.ConfigDir, requestsDirectory)+"/") && !isMarkdownOrHidden
 }
 
 // readSingleRequestFile parses the only file in files. It returns nil if there is none, and an error if there are several.
-func (r *Runner) readSingleRequestFile(files []string) (Request, error) {
+func (r *Runner) readSingleRequestFile(root string, files []string) (Request, error) {
 	if len(files) == 0 {
 		return nil, nil
 	}
 	if len(files) > 1 {
 		return nil, fmt.Errorf("a pull request can have only one request, but this one has %s", words.List(files))
 	}
-	if info, err := fs.Lstat(r.ConfigDirFS, files[0]); err == nil && !info.Mode().IsRegular() {
+	tree, err := os.OpenRoot(root) // No link leads out of it.
+	if err != nil {
+		return nil, err
+	}
+	defer tree.Close()
+	name := path.Join(r.ConfigDir, files[0])
+	if info, err := tree.Lstat(name); err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file", files[0])
 	}
-	data, err := fs.ReadFile(r.ConfigDirFS, files[0])
+	data, err := tree.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,10 @@ package ci
 
 import (
 	"context"
+	"errors"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -29,6 +32,17 @@ type fakeCluster struct {
 
 	validation, format, outcome, check Result
 
+	// changesAt replaces changes for a commit.
+	changesAt map[string][]string
+	// needsLivePlan is the reason why an isolated plan fails, or "".
+	needsLivePlan string
+
+	// commit is the configuration in use, and trusted lists each one that has had the credentials.
+	commit  string
+	trusted []string
+	// observations and plans count the calls.
+	observations, plans int
+
 	planned string
 	applied []string
 }
@@ -38,8 +52,42 @@ func (c *fakeCluster) CheckFormat(context.Context) Result                      {
 func (c *fakeCluster) CheckApplicationsWithoutApplying(context.Context) Result { return c.check }
 func (c *fakeCluster) CheckDriftAndStatus(context.Context) Result              { return c.check }
 
+func commitIn(dir string) string {
+	commit, _ := os.ReadFile(filepath.Join(dir, "commit"))
+	return string(commit)
+}
+
+func (c *fakeCluster) UseDirectory(dir string) error {
+	c.commit = commitIn(dir)
+	c.trusted = append(c.trusted, c.commit)
+	return nil
+}
+
+func (c *fakeCluster) Observe(context.Context) (*Observation, Result) {
+	c.observations++
+	return new(Observation), Result{}
+}
+
+func (c *fakeCluster) PlanIsolated(ctx context.Context, job IsolatedJob) (planned IsolatedResult, err error) {
+	if c.needsLivePlan != "" {
+		planned.NeedsLivePlan = []string{c.needsLivePlan}
+	} else if planned.Result = Validate(ctx, c); !planned.Result.Failed {
+		planned.Plan, planned.Result = c.planCommit(commitIn(filepath.Join(job.Root, job.ConfigDir)), job.Request, job.Reviewed)
+	}
+	return planned, nil
+}
+
 func (c *fakeCluster) Plan(_ context.Context, request Request, reviewed review.Effects) (*Plan, Result) {
-	p, changes := &Plan{HasSteps: true, PlannedAt: *c.now, ConfigInputFiles: []string{"recipients.txt"}}, c.changes
+	return c.planCommit(c.commit, request, reviewed)
+}
+
+func (c *fakeCluster) planCommit(commit string, request Request, reviewed review.Effects) (*Plan, Result) {
+	c.plans++
+	p := &Plan{HasSteps: true, PlannedAt: *c.now, ConfigInputFiles: []string{"recipients.txt"}}
+	changes, isDeclared := c.changesAt[commit]
+	if !isDeclared {
+		changes = c.changes
+	}
 	if len(request) > 0 {
 		p.Lifetime, p.Effects = time.Hour, review.Effects{Backup: c.latest, BackupsAsOf: *c.now}
 		if reviewed.Backup != "" {
@@ -70,7 +118,7 @@ func (c *fakeCluster) Apply(context.Context, review.Effects) Result {
 	return c.outcome
 }
 
-// team has a forge and a cluster, and runs jobs.
+// team has a forge and a cluster, and runs passes. It also implements Commits, with the same files in each commit.
 type team struct {
 	*apitest.Server
 	fakeCluster
@@ -78,7 +126,10 @@ type team struct {
 	ctx    context.Context
 	runner Runner
 	files  fstest.MapFS
-	log    strings.Builder // of the last job
+	// broken holds the errors of the commits that can't be merged.
+	broken map[string]error
+	env    map[string]string
+	log    strings.Builder // of the last pass
 }
 
 func onEachForge(t *testing.T, test func(*team)) {
@@ -87,37 +138,86 @@ func onEachForge(t *testing.T, test func(*team)) {
 			w := &team{Server: apitest.New(t, kind), t: t, ctx: t.Context(), files: fstest.MapFS{}}
 			w.fakeCluster = fakeCluster{now: &w.Now, latest: "monday", outcome: Result{Output: "All steps are done."}}
 			w.runner = Runner{
-				Cluster: &w.fakeCluster, ConfigDir: "prod", ConfigDirFS: w.files, CommentSigningKey: "secret", Log: &w.log,
+				Cluster: &w.fakeCluster, ConfigDir: "prod", Commits: w, WorkDir: t.TempDir(), CommentSigningKey: "secret", Log: &w.log,
 				Now: func() time.Time { return w.Now }, After: func(time.Duration) <-chan time.Time { return time.After(0) },
 			}
+			w.env, w.broken, w.changesAt = w.Environment(apitest.Maintainer), map[string]error{}, map[string][]string{}
+			w.succeeds() // checks the first commit
 			test(w)
 		})
 	}
 }
 
-func (w *team) job(event forge.JobTrigger, p *apitest.Pull) (err error) {
-	env := w.Environment(event, p, "/checkout")
-	if w.runner.Job, err = forge.DetectJob(func(name string) string { return env[name] }); err != nil {
-		w.t.Fatal(err)
+func (w *team) History(context.Context, string) ([]string, error) { return w.Server.History, nil }
+
+func (w *team) TestMerge(_ context.Context, _, head string) (string, error) {
+	return head, w.broken[head]
+}
+
+func (w *team) Unpack(_ context.Context, tree, configDir, root string) error {
+	dir := filepath.Join(root, configDir)
+	return errors.Join(os.CopyFS(dir, w.files), os.WriteFile(filepath.Join(dir, "commit"), []byte(tree), 0o600))
+}
+
+func (w *team) pass() (err error) {
+	w.log.Reset()
+	if w.runner.Job, err = DetectJob(func(name string) string { return w.env[name] }); err != nil {
+		return err
 	}
 	if w.runner.Forge, err = forge.NewClient(w.runner.Job, apitest.Token, io.Discard); err != nil {
 		w.t.Fatal(err)
 	}
-	w.log.Reset()
 	return w.runner.Run(w.ctx)
 }
 
-func (w *team) succeeds(event forge.JobTrigger, p *apitest.Pull) {
+func (w *team) succeeds() {
 	w.t.Helper()
-	if err := w.job(event, p); err != nil {
-		w.t.Fatalf("the %s has failed: %v\n%s", event, err, &w.log)
+	if err := w.pass(); err != nil {
+		w.t.Fatalf("the pass has failed: %v\n%s", err, &w.log)
 	}
 }
 
-func (w *team) fails(event forge.JobTrigger, p *apitest.Pull, cause string) {
+func (w *team) fails(cause string) {
 	w.t.Helper()
-	if err := w.job(event, p); err == nil || !strings.Contains(w.log.String()+err.Error(), cause) {
-		w.t.Fatalf("the %s should fail with %q, but gave %v:\n%s", event, cause, err, &w.log)
+	if err := w.pass(); err == nil || !strings.Contains(w.log.String()+failedResult(err).Output, cause) {
+		w.t.Fatalf("the pass should fail with %q, but gave %v:\n%s", cause, err, &w.log)
+	}
+}
+
+// manually makes the passes manual runs until the returned function is called.
+func (w *team) manually() (end func()) {
+	w.runner.IsManual = true
+	return func() { w.runner.IsManual = false }
+}
+
+func (w *team) manualRunSucceeds() {
+	w.t.Helper()
+	defer w.manually()()
+	w.succeeds()
+}
+
+func (w *team) manualRunFails(cause string) {
+	w.t.Helper()
+	defer w.manually()()
+	w.fails(cause)
+}
+
+func (w *team) retry(p *apitest.Pull) { w.AddComment(p, apitest.Writer, retryCommand) }
+
+// plan has a pull request planned, even if its comment is current, and checks its status.
+func (w *team) plan(p *apitest.Pull, want forge.State) {
+	w.t.Helper()
+	if len(p.Comments) > 0 {
+		w.retry(p)
+	}
+	w.succeeds()
+	w.wantStatus(p, want)
+}
+
+func (w *team) wantStatus(p *apitest.Pull, want forge.State) {
+	w.t.Helper()
+	if got := w.Statuses[p.Head+" requeen/"+w.runner.ConfigDir]; got != string(want) {
+		w.t.Fatalf("the status is %q, want %q:\n%s", got, want, &w.log)
 	}
 }
 
@@ -126,7 +226,7 @@ func (w *team) propose(changes ...string) *apitest.Pull {
 	w.t.Helper()
 	w.changes = changes
 	p := w.Open("prod/cluster.rq.hcl")
-	w.succeeds(forge.PullRequestEvent, p)
+	w.plan(p, forge.Success)
 	return p
 }
 
@@ -137,11 +237,11 @@ func (w *team) openRestore() *apitest.Pull {
 	return w.Open("README.md", "staging/requests/shop.txt", "prod/requests/shop.txt")
 }
 
-// mergeRestore plans, approves and merges a request. The job of the merge has yet to run.
+// mergeRestore plans, approves and merges a request. No pass has seen the merge yet.
 func (w *team) mergeRestore() *apitest.Pull {
 	w.t.Helper()
 	p := w.openRestore()
-	w.succeeds(forge.PullRequestEvent, p)
+	w.plan(p, forge.Success)
 	w.approveAndMerge(p)
 	return p
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // unappliedMerge is a merged pull request that changes an input of the plan, and after which no job has applied the
-// whole configuration. Its own job may have failed, been cancelled, be waiting, or never have been created.
+// whole configuration. It was refused, has failed, or was never planned.
 type unappliedMerge struct {
 	pull       forge.PullRequest
 	comment    *comment
@@ -69,11 +69,7 @@ func (r *Runner) findUnappliedMergesBefore(
 	if !needsApproval(request, p.Effects) {
 		return nil, nil
 	}
-	earlier, err := r.mergesBefore(ctx, pull)
-	if err != nil {
-		return nil, err
-	}
-	return r.findUnappliedMerges(ctx, earlier, p.ConfigInputFiles)
+	return r.findUnappliedMerges(ctx, r.mergesBefore(pull), p.ConfigInputFiles)
 }
 
 // findUnappliedMerges returns the unapplied merges among merged, which is sorted newest first.
@@ -95,7 +91,7 @@ func (r *Runner) findUnappliedMerges(
 		if !changesInput {
 			continue
 		}
-		files, err := r.findAddedOrEditedRequestFiles(ctx, pull.Number)
+		files, err := r.findAddedOrEditedRequestFiles(ctx, r.trustedRoot, pull.Number)
 		if err != nil {
 			return nil, err
 		}
@@ -111,11 +107,7 @@ func (r *Runner) checkNoConfigLeftUnapplied(ctx context.Context, pull forge.Pull
 	if !c.OmitsConfiguration {
 		return nil
 	}
-	earlier, err := r.mergesBefore(ctx, pull)
-	if err != nil {
-		return err
-	}
-	unapplied, err := r.findUnappliedMerges(ctx, slices.Insert(earlier, 0, pull), inputs)
+	unapplied, err := r.findUnappliedMerges(ctx, append([]forge.PullRequest{pull}, r.mergesBefore(pull)...), inputs)
 	if err != nil || len(unapplied) == 0 {
 		return err
 	}
@@ -137,7 +129,7 @@ func (r *Runner) checkNoConfigLeftUnapplied(ctx context.Context, pull forge.Pull
 func (r *Runner) commentResultOnEarlierMerges(
 	ctx context.Context, earlier []unappliedMerge, number int64, s pullRequestStatus,
 ) (err error) {
-	message := fmt.Sprintf("The job of pull request %d included these changes. Its comment has the log.", number)
+	message := fmt.Sprintf("The apply of pull request %d included these changes. Its comment has the log.", number)
 	for _, merge := range earlier {
 		if !merge.hasRequest {
 			err = cmp.Or(err, r.writeMergeResultToComment(ctx, merge.comment, s, message))

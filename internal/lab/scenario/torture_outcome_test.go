@@ -51,7 +51,7 @@ func (b *labBackend) wantRun(status int, args []string, texts ...string) {
 	}
 }
 
-// checkPullRequestNeedsHostKey runs the job of a pull request without the worker's key in known_hosts, and then with it.
+// checkPullRequestNeedsHostKey plans a pull request without the worker's key in known_hosts, and then with it.
 func (b *labBackend) checkPullRequestNeedsHostKey() {
 	sshDir := filepath.Dir(b.lab.SSHConfig())
 	allKeys, err := os.ReadFile(filepath.Join(sshDir, "known_hosts"))
@@ -59,28 +59,34 @@ func (b *labBackend) checkPullRequestNeedsHostKey() {
 	otherKeys := slices.DeleteFunc(strings.Split(string(allKeys), "\n"), func(line string) bool {
 		return strings.Contains(line, b.address(b.worker))
 	})
+	commitHostKeys := func(keys string) { must(b.t, os.WriteFile(filepath.Join(b.dir, "known_hosts"), []byte(keys), 0o600)) }
+	commitHostKeys(strings.Join(otherKeys, "\n"))
 	server := apitest.New(b.t, forge.Gitea)
-	pull := server.Open("cluster.rq.hcl")
+	clone := server.KeepInGit(b.dir)
 	env := []string{"REQUEEN_CI_TOKEN=" + apitest.Token, "REQUEEN_SSH_KEY=" + filepath.Join(sshDir, "id_ed25519")}
-	for name, value := range server.Environment(forge.PullRequestEvent, pull, b.dir) {
+	for name, value := range server.TimerEnvironment() {
 		env = append(env, fmt.Sprint(name, "=", value))
 	}
 	const invitation = "Approve this commit now"
-	job := func(knownHosts string) (status int, comment string) {
-		must(b.t, os.WriteFile(filepath.Join(b.dir, "known_hosts"), []byte(knownHosts), 0o600))
-		status = b.runWith(env, "ci").status
+	pull := server.Open("cluster.rq.hcl")
+	plan := func() (state forge.State, comment string) {
+		b.runWith(env, "-chdir="+clone, "ci")
 		if len(pull.Comments) == 0 {
-			b.t.Fatal("the job has written no comment")
+			b.t.Fatal("the pass has written no comment")
 		}
 		b.t.Log(pull.Comments[0].Body)
-		return status, strings.ReplaceAll(pull.Comments[0].Body, `\`, "")
+		return forge.State(server.Statuses[pull.Head+" requeen"]), strings.ReplaceAll(pull.Comments[0].Body, `\`, "")
 	}
-	status, comment := job(strings.Join(otherKeys, "\n"))
+	state, comment := plan()
 	namesRemedy := hasText(comment, "known_hosts") && hasText(comment, "requeen init -ci")
-	if status != 1 || !namesRemedy || !hasText(comment, "apply will fail") || hasText(comment, invitation) {
-		b.t.Fatalf("without the host key, the job exits %d; want 1, and a comment with the remedy and no invitation", status)
+	if state != forge.Failure || !namesRemedy || !hasText(comment, "apply will fail") || hasText(comment, invitation) {
+		b.t.Fatalf("without the host key, the status is %q; want a failure, and a comment with the remedy and no invitation", state)
 	}
-	if status, comment = job(string(allKeys)); status != 0 || !hasText(comment, invitation) {
-		b.t.Fatalf("with the host key, the job exits %d; want 0, and the invitation to merge", status)
+	commitHostKeys(string(allKeys))
+	pull.Added = append(pull.Added, "known_hosts")
+	server.Push(pull)
+	server.AddComment(pull, apitest.Maintainer, "/requeen plan "+pull.Head)
+	if state, comment = plan(); state != forge.Success || !hasText(comment, invitation) {
+		b.t.Fatalf("with the host key, the status is %q; want a success, and the invitation to merge", state)
 	}
 }

@@ -18,15 +18,16 @@ func (p *pipeline) mergeWithoutReview(edit string) {
 	p.t.Helper()
 	p.play(edit)
 	pull := p.Open("cluster.rq.hcl")
-	p.job(forge.PullRequestEvent, pull, 0, "")
+	p.plan(pull, forge.Success, "")
 	p.Merge(pull)
-	p.job(forge.PushEvent, pull, 1, "No reviewer")
+	p.pass(1, "No reviewer")
 }
 
 func inPipelineWithHook(t *testing.T, test func(*pipeline)) {
 	inPipeline(t, forge.GitHub, func(p *pipeline) {
 		p.play(addHook)
-		p.job(forge.PushEvent, p.review(p.Open("cluster.rq.hcl")), 0, "writer has approved")
+		p.review(p.Open("cluster.rq.hcl"))
+		p.pass(0, "writer has approved")
 		test(p)
 	})
 }
@@ -35,11 +36,13 @@ func TestCIApprovalCoversNoEarlierHook(t *testing.T) {
 	inPipelineWithHook(t, func(p *pipeline) {
 		p.mergeWithoutReview(changeHook)
 		p.play(changeAge)
-		p.job(forge.PushEvent, p.review(p.Open("cluster.rq.hcl")), 1, "Pull request 2 may change a hook")
+		p.review(p.Open("cluster.rq.hcl"))
+		p.pass(1, "Pull request 2 may change a hook")
 
 		p.play(addHook) // reverts the unapproved merge
-		p.job(forge.PushEvent, p.review(p.Open("cluster.rq.hcl")), 0, "writer has approved")
-		p.job(forge.ScheduleEvent, nil, 0, "")
+		p.review(p.Open("cluster.rq.hcl"))
+		p.pass(0, "writer has approved")
+		p.pass(0, "", "-check-drift")
 	})
 }
 
@@ -47,12 +50,12 @@ func TestCIApprovalCoversNoHookThatIsPushedAfterIt(t *testing.T) {
 	inPipelineWithHook(t, func(p *pipeline) {
 		p.play(changeAge)
 		pull := p.Open("cluster.rq.hcl")
-		p.job(forge.PullRequestEvent, pull, 0, "")
+		p.plan(pull, forge.Success, "")
 		p.Review(pull, apitest.Writer, apitest.Approved)
 		p.play(changeHook)
 		p.PushToMain()
 		p.Merge(pull)
-		p.job(forge.PushEvent, pull, 1, "Newly planned: set hooks of backup state")
+		p.pass(1, "Newly planned: set hooks of backup state")
 	})
 }
 
@@ -60,7 +63,8 @@ func TestCIAppliesAHookBesideAnotherUnapprovedMerge(t *testing.T) {
 	inPipelineWithHook(t, func(p *pipeline) {
 		p.mergeWithoutReview(changeAge)
 		p.play(changeHook)
-		p.job(forge.PushEvent, p.review(p.Open("cluster.rq.hcl")), 0, "writer has approved")
+		p.review(p.Open("cluster.rq.hcl"))
+		p.pass(0, "writer has approved")
 	})
 }
 
@@ -70,7 +74,8 @@ func TestCIRequestCoversNoEarlierHook(t *testing.T) {
 		t.Run(request, func(t *testing.T) {
 			inPipelineWithHook(t, func(p *pipeline) {
 				p.mergeWithoutReview(changeHook)
-				p.job(forge.PushEvent, p.review(p.request(request)), 1, "Pull request 2 may change a hook")
+				p.review(p.request(request))
+				p.pass(1, "Pull request 2 may change a hook")
 			})
 		})
 	}
@@ -79,7 +84,7 @@ func TestCIRequestCoversNoEarlierHook(t *testing.T) {
 func TestCITargetedRequestLeavesAnEarlierMergeUnapplied(t *testing.T) {
 	inPipelineWithHook(t, func(p *pipeline) {
 		p.mergeWithoutReview(changeAge)
-		p.job(forge.PushEvent, p.review(p.request("-reboot -target=w1")), 1,
-			"Error: Pull request 2 is merged, but has not been applied")
+		p.review(p.request("-reboot -target=w1"))
+		p.pass(1, "Error: Pull request 2 is merged, but has not been applied")
 	})
 }

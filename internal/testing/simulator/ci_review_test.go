@@ -30,17 +30,19 @@ func (p *pipeline) editConfiguration(pattern, replacement string) {
 	must(p.t, err)
 	must(p.t, os.WriteFile("cluster.rq.hcl", regexp.MustCompile(pattern).ReplaceAll(text, []byte(replacement)), 0o600))
 	p.play("requeen fmt\napply\nexpect exit 0")
+	p.PushToMain()
 }
 
 func TestCIDeletesOnlyReviewedBackups(t *testing.T) {
 	inPipeline(t, forge.GitHub, func(p *pipeline) {
 		old := p.keepsOneBackup()
 		p.play("backup\ndeclare w1 drain\nrequeen fmt")
-		pull := p.review(p.Open("cluster.rq.hcl"))
+		p.review(p.Open("cluster.rq.hcl"))
 		p.cluster.Wait(2 * time.Hour)
-		p.job(forge.PushEvent, pull, 0, "writer has approved")
+		p.pass(0, "writer has approved")
 		p.play("requeen backup list\nexpect output " + old)
-		p.job(forge.PushEvent, p.review(p.Open("cluster.rq.hcl")), 0, "writer has approved")
+		p.review(p.Open("cluster.rq.hcl"))
+		p.pass(0, "writer has approved")
 		p.play("requeen backup list\nexpect no-output " + old)
 	})
 }
@@ -51,9 +53,9 @@ func TestCIDeletesOnlyWhatADigestCovers(t *testing.T) {
 		p.play("backup")
 		for _, expectation := range []string{"output ", "no-output "} {
 			p.env = env
-			p.env = append(p.env, "REQUEEN_DIGEST="+p.job(forge.ManualEvent, nil, 0, "  digest:"))
+			p.env = append(p.env, "REQUEEN_DIGEST="+p.digest())
 			p.play("wait 2h")
-			p.job(forge.ManualEvent, nil, 0, "")
+			p.pass(0, "", "-manual")
 			p.play("requeen backup list\nexpect " + expectation + old)
 		}
 	})
@@ -63,7 +65,7 @@ func TestCIProtectsTheReviewedBackup(t *testing.T) {
 	inPipeline(t, forge.GitHub, func(p *pipeline) {
 		old := p.keepsOneBackup()
 		p.play("backup\nwait 2h")
-		p.review(p.request("-only=volume.shop_data -restore=" + old))
+		p.plan(p.request("-only=volume.shop_data -restore="+old), forge.Success, "")
 		p.play("backup\nrequeen backup list\nexpect output " + old)
 		p.play("wait 2h\nbackup\nrequeen backup list\nexpect no-output " + old)
 	})
@@ -74,11 +76,12 @@ func TestCIShowsOrRequiresThePin(t *testing.T) {
 		old := p.keepsOneBackup()
 		p.play("backup")
 		p.fault = simulator.Fault{Nth: 1, Pattern: "storage write", Lasts: true}
-		p.job(forge.PullRequestEvent, p.request(rollbackRequest), 0, "")
+		p.plan(p.request(rollbackRequest), forge.Success, "")
 		pull := p.request("-only=volume.shop_data -restore=" + old)
-		p.job(forge.PullRequestEvent, pull, 1, "can't be pinned")
+		p.plan(pull, forge.Failure, "can't be pinned")
 		p.fault = simulator.Fault{}
-		p.job(forge.PullRequestEvent, pull, 0, old+" is pinned")
+		p.retry(pull)
+		p.plan(pull, forge.Success, old+" is pinned")
 	})
 }
 
@@ -87,7 +90,7 @@ func TestCIJudgesApplicationsWhileABackupIsDue(t *testing.T) {
 		p.play("deploy blog files tied m1\nmisplace shop w1")
 		readme := p.Open("README.md")
 		p.Merge(readme)
-		p.job(forge.PushEvent, readme, 1, "without its data")
+		p.pass(1, "without its data")
 	})
 }
 
@@ -98,10 +101,11 @@ func TestCIAcceptsOnlyTheReviewedProblem(t *testing.T) {
 	} {
 		t.Run(approval, func(t *testing.T) {
 			inPipeline(t, forge.GitHub, func(p *pipeline) {
-				pull := p.review(p.request("-approve=" + approval))
+				p.review(p.request("-approve=" + approval))
 				p.play(problem)
-				p.job(forge.PushEvent, pull, 1, "The plan now accepts that")
-				p.job(forge.PushEvent, p.review(p.request("-approve="+approval)), 0, "The request accepts that")
+				p.pass(1, "The plan now accepts that")
+				p.review(p.request("-approve=" + approval))
+				p.pass(0, "The request accepts that")
 			})
 		})
 	}
@@ -109,7 +113,8 @@ func TestCIAcceptsOnlyTheReviewedProblem(t *testing.T) {
 
 func TestCIAcceptsOnlyTheReviewedVanishedBackups(t *testing.T) {
 	inPipeline(t, forge.GitHub, func(p *pipeline) {
-		pull, id := p.review(p.request("-backup -approve=RQ189")), p.firstBackup()
+		p.review(p.request("-backup -approve=RQ189"))
+		id := p.firstBackup()
 		bucket := p.cluster.NewProcess(simulator.Fault{}, nil).OpenStore(store.Options{URL: &url.URL{Path: p.dir + "/repository"}})
 		objects, err := bucket.List(p.t.Context(), "")
 		must(p.t, err)
@@ -119,6 +124,6 @@ func TestCIAcceptsOnlyTheReviewedVanishedBackups(t *testing.T) {
 			}
 		}
 		p.play("storage down\nstorage up\nrequeen backup run state") // the outage lets the simulator allow the alarm
-		p.job(forge.PushEvent, pull, 1, `The plan now accepts that repository "backups" has lost `+id)
+		p.pass(1, `The plan now accepts that repository "backups" has lost `+id)
 	})
 }

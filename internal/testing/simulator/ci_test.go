@@ -13,12 +13,18 @@ import (
 
 	"github.com/requeen/requeen/internal/cli"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/testing/simulator"
 	"github.com/requeen/requeen/internal/testing/simulator/simcluster"
 	"github.com/requeen/requeen/internal/world/forge"
 	"github.com/requeen/requeen/internal/world/forge/apitest"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/host/ssh"
 	"github.com/requeen/requeen/internal/world/privatedir"
 )
+
+// marker is the value of secrets that no pull request may learn.
+const marker = "marker-of-a-secret"
 
 // pipeline runs requeen ci between a local forge and a simulated swarm.
 type pipeline struct {
@@ -26,10 +32,13 @@ type pipeline struct {
 	t       *testing.T
 	cluster *simcluster.Cluster
 	run     *simulator.Run
-	dir     string
+	dir     string // holds the files of the next commit
+	clone   string
 	env     []string
 	fault   simulator.Fault
-	cancel  func() // ends the current job, as a signal does
+	// reached lists the hosts and repositories that the last pass was about to contact, and log is its output.
+	reached, log string
+	cancel       func() // ends the current job, as a signal does
 }
 
 func inPipeline(t *testing.T, kind forge.Kind, test func(*pipeline)) {
@@ -52,8 +61,10 @@ func inPipeline(t *testing.T, kind forge.Kind, test func(*pipeline)) {
 		must(t, os.Remove("identity.txt")) // the configuration names a path that the runner lacks
 		must(t, os.WriteFile("known_hosts", nil, 0o600))
 		must(t, os.Mkdir("requests", 0o700))
-		p.env = []string{"XDG_STATE_HOME=" + t.TempDir(), "REQUEEN_CI_TOKEN=" + apitest.Token, "REQUEEN_SSH_KEY=key",
+		p.env = []string{"XDG_STATE_HOME=" + t.TempDir(), "REQUEEN_CI_TOKEN=" + apitest.Token, "REQUEEN_SSH_KEY=" + marker,
 			"REQUEEN_IDENTITY=" + string(identity)}
+		p.clone = p.KeepInGit(p.dir)
+		p.pass(0, "This commit changes nothing")
 		test(p)
 	})
 }
@@ -65,25 +76,39 @@ func (p *pipeline) play(script string) {
 	}
 }
 
-// job runs a job, checks its exit status and a text in its log, and returns the rest of the log after that text.
-func (p *pipeline) job(event forge.JobTrigger, pull *apitest.Pull, status int, text string) string {
+// pass runs requeen ci, checks its exit status and a text in its log, and returns the rest of the log after that text.
+func (p *pipeline) pass(status int, text string, flags ...string) string {
 	p.t.Helper()
-	env, private := slices.Clone(p.env), p.t.TempDir()
-	for name, value := range p.Environment(event, pull, p.dir) {
+	var env []string
+	for name, value := range p.Environment(apitest.Maintainer) {
 		env = append(env, name+"="+value)
 	}
+	env = append(env, p.env...)
+	private := p.t.TempDir()
 	must(p.t, os.Unsetenv("RQ_SSH_CONFIG"))
+	must(p.t, os.Chdir(p.clone))
+	defer func() { must(p.t, os.Chdir(p.dir)) }()
 	ctx, cancel := context.WithCancel(privatedir.WithPlace(p.t.Context(), private))
 	defer cancel()
 	p.cancel = cancel
 	process := p.cluster.NewProcess(p.fault, nil)
-	dependencies := workspace.Dependencies{Now: time.Now, PrepareConnections: process.Connect, OpenRepositoryStorage: process.OpenStore,
-		Environ: func() []string { return env }}
-	var log lockedBuffer
-	got := cli.Run(ctx, dependencies, []string{"ci"}, strings.NewReader(""), &log, &log)
+	var log, reached lockedBuffer
+	dependencies := workspace.Dependencies{
+		Now: time.Now, Environ: func() []string { return env },
+		PrepareConnections: func(targets []ssh.Target) (host.MachineProvider, error) {
+			_, _ = fmt.Fprintln(&reached, targets)
+			return process.Connect(targets)
+		},
+		OpenRepositoryStorage: func(options store.Options) store.Store {
+			_, _ = fmt.Fprintln(&reached, options.URL)
+			return process.OpenStore(options)
+		},
+	}
+	got := cli.Run(ctx, dependencies, append([]string{"ci"}, flags...), strings.NewReader(""), &log, &log)
 	synctest.Wait()
-	p.t.Logf("=== %s\n%s", event, &log.text)
-	_, rest, hasText := strings.Cut(log.text.String(), text)
+	p.log, p.reached = log.text.String(), reached.text.String()
+	p.t.Logf("=== ci %s\n%s", flags, p.log)
+	_, rest, hasText := strings.Cut(p.log, text)
 	if got != status || !hasText {
 		p.t.Fatalf("the exit status is %d; want %d, and %q in the log", got, status, text)
 	}
@@ -92,6 +117,26 @@ func (p *pipeline) job(event forge.JobTrigger, pull *apitest.Pull, status int, t
 	}
 	return rest
 }
+
+// plan runs a pass, and checks the status of a pull request and a text in its comment or the log. Unless the status is
+// to stay pending, a maintainer allows a live plan if the comment asks for one.
+func (p *pipeline) plan(pull *apitest.Pull, want forge.State, text string) {
+	p.t.Helper()
+	p.pass(0, "")
+	if command := "/requeen plan " + pull.Head; want != forge.Pending && strings.Contains(pull.Comments[0].Body, command) {
+		p.AddComment(pull, apitest.Maintainer, command)
+		p.pass(0, "maintainer has allowed a live plan")
+	}
+	got, comment := p.Statuses[pull.Head+" requeen"], pull.Comments[0].Body
+	if got != string(want) || !strings.Contains(comment+p.log, text) {
+		p.t.Fatalf("the status is %q; want %s, and %q in the comment:\n%s", got, want, text, comment)
+	}
+}
+
+func (p *pipeline) retry(pull *apitest.Pull) { p.AddComment(pull, apitest.Writer, "/requeen retry") }
+
+// digest runs a manual run that only plans, and returns its digest.
+func (p *pipeline) digest() string { return p.pass(0, "  digest:", "-manual") }
 
 func (p *pipeline) request(flags string) *apitest.Pull {
 	file := fmt.Sprintf("requests/%d.txt", p.Now.Unix())
@@ -102,7 +147,7 @@ func (p *pipeline) request(flags string) *apitest.Pull {
 // review plans, approves and merges a pull request.
 func (p *pipeline) review(pull *apitest.Pull) *apitest.Pull {
 	p.t.Helper()
-	p.job(forge.PullRequestEvent, pull, 0, "")
+	p.plan(pull, forge.Success, "")
 	p.Review(pull, apitest.Writer, apitest.Approved)
 	p.Merge(pull)
 	return pull
@@ -127,23 +172,26 @@ func TestCIRestoresOnce(t *testing.T) {
 		p.cluster.Write(p.shop(), "damage")
 		pull := p.review(p.request(rollbackRequest))
 		p.play("wait 6m\nbackup\nexpect exit 0") // latest now holds the damage
-		p.job(forge.PushEvent, pull, 0, "writer has approved")
+		p.pass(0, "writer has approved")
 		if body := pull.Comments[0].Body; !strings.Contains(body, "To undo") || strings.Contains(body, "digest") {
 			p.t.Errorf("the comment should have the result, and ask for no digest:\n%s", body)
 		}
 		p.wantFile("damage", false)
 		p.cluster.Write(p.shop(), "order")
-		p.job(forge.PushEvent, pull, 0, "already applied")
+		p.retry(pull)
+		if p.pass(0, ""); p.reached != "" {
+			p.t.Errorf("a pass with nothing to do has reached %s", p.reached)
+		}
 		p.wantFile("order", true)
 
 		p.env = append(p.env, "REQUEEN_REQUEST="+rollbackRequest)
-		digest := p.job(forge.ManualEvent, nil, 0, "  digest:")
+		digest := p.digest()
 		p.env = append(p.env, "REQUEEN_DIGEST="+digest)
 		p.cluster.Wait(5 * time.Minute)
-		p.job(forge.ManualEvent, nil, 0, "")
+		p.pass(0, "", "-manual")
 		p.wantFile("order", false)
 		p.cluster.Write(p.shop(), "order")
-		p.job(forge.ManualEvent, nil, 1, "already used")
+		p.pass(1, "already used", "-manual")
 		p.wantFile("order", true)
 	})
 }
@@ -151,41 +199,41 @@ func TestCIRestoresOnce(t *testing.T) {
 func TestCIRefusesWorseEffects(t *testing.T) {
 	inPipeline(t, forge.GitLab, func(p *pipeline) {
 		p.play("deploy blog files tied m1") // makes a backup due
-		p.job(forge.ScheduleEvent, nil, 0, "")
+		p.pass(0, "", "-check-drift")
 		readme := p.Open("README.md")
 		p.Merge(readme)
-		p.job(forge.PushEvent, readme, 0, "")
+		p.pass(0, "")
 		p.play("declare w1 drain")
 		must(p.t, os.WriteFile("more.rq.hcl", []byte("locals {\na=1\n}\n"), 0o600))
-		p.job(forge.PullRequestEvent, p.Open(), 1, "not formatted")
+		pull := p.Open("cluster.rq.hcl")
+		p.plan(pull, forge.Failure, "not formatted")
 		p.play("requeen fmt")
-		pull := p.review(p.Open("cluster.rq.hcl"))
+		p.Push(pull)
+		p.review(pull)
 		p.play("deploy pay web tied w1")
-		p.job(forge.PushEvent, pull, 1, "pay would have no node")
+		p.pass(1, "pay would have no node")
 		p.play("expect tasks blog@m1, pay@w1, shop@m1\nremove pay")
-		p.job(forge.ScheduleEvent, nil, 1, "drain")
-		p.job(forge.PushEvent, pull, 0, "writer has approved")
-		p.job(forge.ScheduleEvent, nil, 0, "")
+		p.pass(1, "drain", "-check-drift")
+		p.retry(pull)
+		p.pass(0, "writer has approved")
+		p.pass(0, "", "-check-drift")
 	})
 }
 
 func TestCIRequests(t *testing.T) {
 	inPipeline(t, forge.Gitea, func(p *pipeline) {
 		for _, flags := range []string{"-var-file=secrets", "-backup; true", "-backup file"} {
-			p.job(forge.PullRequestEvent, p.request(flags), 1, "The request is not valid")
+			p.plan(p.request(flags), forge.Failure, "The request is not valid")
 		}
-		p.job(forge.PullRequestEvent, p.request("-restore=latest -only="), 1, "-only")
+		p.plan(p.request("-restore=latest -only="), forge.Failure, "-only")
 		p.play("misplace shop w1")
-		advice := p.job(forge.ScheduleEvent, nil, 1, "-approve=RQ188:")
+		advice := p.pass(1, "-approve=RQ188:", "-check-drift")
 		source := strings.TrimRight(strings.Fields(advice)[0], ".")
-		p.job(forge.PushEvent, p.review(p.request("requeen apply -approve=RQ188:"+source)), 0, "")
+		p.review(p.request("requeen apply -approve=RQ188:" + source))
+		p.pass(0, "")
 
-		fork := p.Open()
-		fork.IsFork, p.env = true, nil
-		p.job(forge.PullRequestEvent, fork, 0, "only validated")
-		p.job(forge.PullRequestEvent, p.Open(), 1, "REQUEEN_CI_TOKEN is empty")
-		p.env = []string{"GITHUB_ACTOR=dependabot[bot]"}
-		p.job(forge.PullRequestEvent, p.Open(), 0, "only validated")
+		p.env = nil
+		p.pass(1, "REQUEEN_CI_TOKEN is empty")
 	})
 }
 
@@ -195,15 +243,16 @@ func TestCIFinishesACancelledRestore(t *testing.T) {
 		p.cluster.Write(p.shop(), "damage")
 		pull := p.review(p.request(request))
 		p.cluster.BeforeStop = func(simulator.Task) string { p.cancel(); return "" }
-		p.job(forge.PushEvent, pull, 130, "cancelled")
+		p.pass(130, "cancelled")
 		p.cluster.BeforeStop = nil
-		p.job(forge.PushEvent, pull, 1, "may have finished")
+		p.retry(pull)
+		p.pass(1, "may have finished")
 		p.env = append(p.env, "REQUEEN_REQUEST="+request) // the operator chooses to repeat the restore
-		digest := p.job(forge.ManualEvent, nil, 0, "  digest:")
+		digest := p.digest()
 		p.env = append(p.env, "REQUEEN_DIGEST="+digest)
-		p.job(forge.ManualEvent, nil, 0, "")
+		p.pass(0, "", "-manual")
 		p.wantFile("damage", false)
-		p.job(forge.ScheduleEvent, nil, 0, "")
+		p.pass(0, "", "-check-drift")
 	})
 }
 
@@ -218,11 +267,11 @@ func TestCIAcceptsOnlyTheReviewedLoss(t *testing.T) {
 		p.cluster.Remove(p.shop(), uploads[:150]...)
 		p.play("requeen backup run state")
 		pull := p.request("-backup -approve=RQ191:volume.shop_data")
-		p.job(forge.PullRequestEvent, pull, 0, "The request accepts that volume.shop_data has shrunk")
+		p.plan(pull, forge.Success, "The request accepts that volume.shop_data has shrunk")
 		p.review(pull)
 		p.cluster.Remove(p.shop(), uploads[150:]...)
 		p.cluster.Settle()
 		p.play("requeen backup run state")
-		p.job(forge.PushEvent, pull, 1, "The plan now accepts that")
+		p.pass(1, "The plan now accepts that")
 	})
 }

@@ -24,6 +24,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	cli.RunIsolatedPlanIfAsked()
 	debug.SetGCPercent(-1) // the live heap is small, so collections would be frequent
 	debug.SetMemoryLimit(768 << 20)
 	logrus.SetOutput(io.Discard)

@@ -58,9 +58,9 @@ func TestCancelledMaintenanceReportsItsDrainedNode(t *testing.T) {
 		p.play("deploy blog database free w1")
 		must(t, addNotifyBlock(receiver.Address))
 		p.play("requeen fmt")
-		pull := p.review(p.request("-reboot -target=w1"))
+		p.review(p.request("-reboot -target=w1"))
 		p.cluster.BeforeStop = func(simulator.Task) string { p.cancel(); return "" }
-		p.job(forge.PushEvent, pull, 130, "drained")
+		p.pass(130, "drained")
 	})
 	receiver.Expect(t, "sim: the maintenance of w1 has stopped", false)
 }

@@ -7,14 +7,25 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // Client accesses one Git repository through the API of a forge, such as GitHub.
 type Client interface {
 	DefaultBranch(ctx context.Context) (Branch, error)
+	// FindOpenSecrets looks for a setting that lets other branches than the default one use a secret with one of the
+	// names. It returns how to correct that setting, or "" if the token can see none.
+	FindOpenSecrets(ctx context.Context, defaultBranch string, names []string) (remedy string, err error)
+	// Role returns a user's role in the repository.
+	Role(ctx context.Context, user string) (Role, error)
+
 	PullRequest(ctx context.Context, number int64) (PullRequest, error)
+	OpenPullRequests(ctx context.Context) ([]PullRequest, error)
 	// RecentlyMerged returns the merged pull requests among the most recently updated closed ones.
 	RecentlyMerged(ctx context.Context) ([]PullRequest, error)
 	// FindRebasedMerge returns the number of the pull request that the forge has rebased and fast-forwarded to commit
@@ -30,6 +41,9 @@ type Client interface {
 	CreateComment(ctx context.Context, number int64, body string) (id int64, err error)
 	EditComment(ctx context.Context, number, id int64, body string) error
 
+	// SetStatus sets a status of a pull request's newest commit.
+	SetStatus(ctx context.Context, pull PullRequest, status Status) error
+
 	// CommitNotes returns the texts that AddCommitNote has attached to a commit. It may also return texts of other
 	// origin.
 	CommitNotes(ctx context.Context, commit string) ([]string, error)
@@ -39,8 +53,41 @@ type Client interface {
 	ServerTime() time.Time
 }
 
-// Branch is the name of a Git branch and the hash of its newest commit.
-type Branch struct{ Name, HeadCommit string }
+// Branch is a Git branch with the hash of its newest commit.
+type Branch struct {
+	Name, HeadCommit string
+	// HowToProtect names the setting that would keep ordinary writers from pushing. It is "" if the branch is protected.
+	HowToProtect string
+	// HowToRequireReviews names the setting that would keep writers from merging their own pull requests. It is "" if
+	// they can't, or if the API does not tell.
+	HowToRequireReviews string
+}
+
+// Role is a level of access to a repository. Each includes the lower ones.
+type Role int
+
+// The roles. GitLab calls a writer a Developer, and Gitea calls a maintainer an administrator.
+const (
+	Reader Role = iota
+	Writer
+	Maintainer
+)
+
+// Status is a commit status, which branch rules can require.
+type Status struct {
+	Name, Description string
+	State             State
+}
+
+// State is the state of a Status, as GitHub and Gitea name it.
+type State string
+
+// The states.
+const (
+	Pending State = "pending"
+	Success State = "success"
+	Failure State = "failure"
+)
 
 // PullRequest is a pull request or a merge request.
 type PullRequest struct {
@@ -51,14 +98,14 @@ type PullRequest struct {
 	// TargetBranch is the name of the target branch.
 	TargetBranch string
 	IsOpen       bool
-	// HasAutoMerge reports whether the forge will merge the pull request as soon as its checks pass. Gitea's API does
-	// not reveal this.
-	HasAutoMerge bool
 	// MergeCommit is the newest commit of the target branch right after the merge. See Client.FindRebasedMerge for an
 	// exception.
 	MergeCommit string
 	// MergedAt is zero unless the pull request is merged.
 	MergedAt time.Time
+
+	// statusRef is the Git reference for which GitLab records a status.
+	statusRef string
 }
 
 func (p PullRequest) isMerged() bool { return !p.MergedAt.IsZero() }
@@ -80,8 +127,10 @@ type Approval struct {
 
 // Comment is a comment on a pull request.
 type Comment struct {
-	ID   int64
-	Body string
+	ID           int64
+	Author, Body string
+	// MayBeEdited is set if the comment was updated after its creation. On GitLab, a reaction counts as an update.
+	MayBeEdited bool
 	// IsKnownToBeByCIAccount reports whether the author is known to be the account that CI jobs use.
 	IsKnownToBeByCIAccount bool
 	// EditedAt is the time of the comment's last update. It is zero if the forge can't distinguish an edit from a
@@ -103,7 +152,7 @@ func NewClient(job CIJob, token string, log io.Writer) (Client, error) {
 func newClientWithTransport(job CIJob, token string, t *retryingTransport) (Client, error) {
 	address, err := url.Parse(strings.TrimSuffix(job.APIBaseURL, "/") + "/")
 	if err != nil || address.Host == "" {
-		return nil, fmt.Errorf("the runner gives %q as the address of %s, which is not a URL", job.APIBaseURL, job.Forge)
+		return nil, fmt.Errorf("the address of %s is not a URL: %q", job.Forge, job.APIBaseURL)
 	}
 	t.forge, t.allowedHost = job.Forge, address.Host
 	switch job.Forge {
@@ -127,6 +176,19 @@ func fetchAllPages[T any](list func(page int) (items []T, next int, err error)) 
 		all, page = append(all, items...), next
 	}
 	return all, nil
+}
+
+// openSecretsRemedy returns the remedy if any of the stored secrets, which all branches get, has one of the names.
+// A token that may not list the secrets finds none.
+func openSecretsRemedy(stored, names []string, format string, err error) (string, error) {
+	if IsForbidden(err) || isNotFound(err) {
+		return "", nil
+	}
+	open := lists.Filter(names, func(name string) bool { return slices.Contains(stored, name) })
+	if err != nil || len(open) == 0 {
+		return "", err
+	}
+	return fmt.Sprintf(format, words.List(open)) + ", and replace the keys", nil
 }
 
 // valueOrZero dereferences pointer. It returns the zero value for nil, which is a field that an API response omits.

@@ -10,13 +10,16 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// giteaActionsUserID is the ID of the built-in account that owns a CI job's token, on both Gitea and Forgejo.
+// giteaActionsUserID is the ID of the built-in account of jobs on Gitea and Forgejo. The comments that it has written
+// show which merges were applied before the repository got its timer.
 const giteaActionsUserID = -2
 
 type giteaClient struct {
 	*retryingTransport
 	sdk         *gitea.Client
 	owner, repo string
+	// tokenUserID is the ID of the user who owns the API token. It is 0 until Comments looks it up.
+	tokenUserID int64
 }
 
 func newGitea(job CIJob, token string, t *retryingTransport) (Client, error) {
@@ -56,8 +59,47 @@ func (c *giteaClient) DefaultBranch(ctx context.Context) (Branch, error) {
 	if err != nil {
 		return Branch{}, err
 	}
-	branch, _, err := c.sdkWithContext(ctx).GetRepoBranch(c.owner, c.repo, repository.DefaultBranch)
-	return Branch{Name: repository.DefaultBranch, HeadCommit: valueOrZero(valueOrZero(branch).Commit).ID}, err
+	found, _, err := c.sdkWithContext(ctx).GetRepoBranch(c.owner, c.repo, repository.DefaultBranch)
+	if err != nil {
+		return Branch{}, err
+	}
+	branch := Branch{Name: repository.DefaultBranch, HeadCommit: valueOrZero(found.Commit).ID}
+	isOpenToWriters := !found.Protected
+	if name := found.EffectiveBranchProtectionName; name != "" { // Only an administrator gets the name.
+		rule, _, err := c.sdkWithContext(ctx).GetBranchProtection(c.owner, c.repo, name)
+		if err != nil {
+			return Branch{}, err
+		}
+		isOpenToWriters = rule.EnablePush && !rule.EnablePushWhitelist
+	}
+	if isOpenToWriters {
+		branch.HowToProtect = `in Settings > Branches, give it a rule with "Disable Push"`
+	}
+	if found.RequiredApprovals == 0 {
+		branch.HowToRequireReviews = `in Settings > Branches, set "Required approvals" to at least 1`
+	}
+	return branch, nil
+}
+
+func (c *giteaClient) FindOpenSecrets(ctx context.Context, _ string, names []string) (string, error) {
+	stored, err := fetchGiteaPages(func(s *gitea.Secret) string { return s.Name },
+		func(page gitea.ListOptions) ([]*gitea.Secret, *gitea.Response, error) {
+			return c.sdkWithContext(ctx).ListRepoActionSecret(c.owner, c.repo, gitea.ListRepoActionSecretOption{ListOptions: page})
+		})
+	return openSecretsRemedy(lists.Map(stored, func(s *gitea.Secret) string { return s.Name }),
+		names, "in Settings > Actions > Secrets, delete %s", err)
+}
+
+// Role needs the token of an administrator of the repository.
+func (c *giteaClient) Role(ctx context.Context, user string) (Role, error) {
+	found, _, err := c.sdkWithContext(ctx).CollaboratorPermission(c.owner, c.repo, user)
+	if isNotFound(err) {
+		return Reader, nil
+	}
+	roles := map[gitea.AccessMode]Role{
+		gitea.AccessModeOwner: Maintainer, gitea.AccessModeAdmin: Maintainer, gitea.AccessModeWrite: Writer,
+	}
+	return roles[valueOrZero(found).Permission], err
 }
 
 func pullRequestFromGitea(p *gitea.PullRequest) PullRequest {
@@ -74,6 +116,15 @@ func (c *giteaClient) PullRequest(ctx context.Context, number int64) (PullReques
 		return PullRequest{}, err
 	}
 	return pullRequestFromGitea(pull), nil
+}
+
+func (c *giteaClient) OpenPullRequests(ctx context.Context) ([]PullRequest, error) {
+	pulls, err := fetchGiteaPages(func(p *gitea.PullRequest) int64 { return valueOrZero(p).Index },
+		func(page gitea.ListOptions) ([]*gitea.PullRequest, *gitea.Response, error) {
+			options := gitea.ListPullRequestsOptions{State: gitea.StateOpen, ListOptions: page}
+			return c.sdkWithContext(ctx).ListRepoPullRequests(c.owner, c.repo, options)
+		})
+	return lists.Map(lists.Filter(pulls, func(p *gitea.PullRequest) bool { return p != nil }), pullRequestFromGitea), err
 }
 
 func (c *giteaClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error) {
@@ -103,7 +154,7 @@ func (c *giteaClient) ChangedFiles(ctx context.Context, number int64) (changed [
 }
 
 // Approvals returns a pull request's current approvals by users with write access. It relies on each review's
-// "official" field, because a job's token may not read a user's permissions.
+// "official" field, which also respects the branch's list of reviewers.
 func (c *giteaClient) Approvals(ctx context.Context, number int64) (approvals []Approval, err error) {
 	reviews, err := fetchGiteaPages(func(review *gitea.PullReview) int64 { return review.ID },
 		func(page gitea.ListOptions) ([]*gitea.PullReview, *gitea.Response, error) {
@@ -124,14 +175,25 @@ func (c *giteaClient) Approvals(ctx context.Context, number int64) (approvals []
 }
 
 func (c *giteaClient) Comments(ctx context.Context, number int64) ([]Comment, error) {
+	if c.tokenUserID == 0 {
+		user, _, err := c.sdkWithContext(ctx).GetMyUserInfo()
+		if err != nil {
+			return nil, err
+		}
+		c.tokenUserID = user.ID
+	}
 	comments, err := fetchGiteaPages(func(comment *gitea.Comment) int64 { return comment.ID },
 		func(page gitea.ListOptions) ([]*gitea.Comment, *gitea.Response, error) {
 			options := gitea.ListIssueCommentOptions{ListOptions: page}
 			return c.sdkWithContext(ctx).ListIssueComments(c.owner, c.repo, number, options)
 		})
 	return lists.Map(comments, func(comment *gitea.Comment) Comment {
-		isOwn := valueOrZero(comment.Poster).ID == giteaActionsUserID
-		return Comment{ID: comment.ID, Body: comment.Body, EditedAt: comment.Updated, IsKnownToBeByCIAccount: isOwn}
+		author := valueOrZero(comment.Poster)
+		return Comment{
+			ID: comment.ID, Author: author.UserName, Body: comment.Body,
+			EditedAt: comment.Updated, MayBeEdited: !comment.Updated.Equal(comment.Created),
+			IsKnownToBeByCIAccount: author.ID == c.tokenUserID || author.ID == giteaActionsUserID,
+		}
 	}), err
 }
 
@@ -155,7 +217,12 @@ func (c *giteaClient) CommitNotes(ctx context.Context, commit string) ([]string,
 }
 
 func (c *giteaClient) AddCommitNote(ctx context.Context, commit, text string) error {
-	status := gitea.CreateStatusOption{State: gitea.StatusSuccess, Context: commitNoteStatusContext, Description: text}
-	_, _, err := c.sdkWithContext(ctx).CreateStatus(c.owner, c.repo, commit, status)
+	note := Status{Name: commitNoteStatusContext, State: Success, Description: text}
+	return c.SetStatus(ctx, PullRequest{HeadCommit: commit}, note)
+}
+
+func (c *giteaClient) SetStatus(ctx context.Context, pull PullRequest, s Status) error {
+	status := gitea.CreateStatusOption{State: gitea.StatusState(s.State), Context: s.Name, Description: s.Description}
+	_, _, err := c.sdkWithContext(ctx).CreateStatus(c.owner, c.repo, pull.HeadCommit, status)
 	return err
 }

@@ -2,6 +2,7 @@ package forge
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -22,16 +23,25 @@ type gitHubClient struct {
 	// fail the next request itself, instead of letting the transport wait.
 	newAPIClient func() *github.Client
 	owner, repo  string
+	// environment holds the job's secrets. It is "" on a trusted machine.
+	environment string
+	// account is the login of the token's owner. It is "" until Comments looks it up.
+	account string
 }
 
 func newGitHub(job CIJob, address *url.URL, token string, t *retryingTransport) Client {
 	owner, name, _ := strings.Cut(job.RepositoryPathOrID, "/")
 	t.headerOverrides = http.Header{"X-Github-Api-Version": {gitHubAPIVersion}}
-	return &gitHubClient{retryingTransport: t, owner: owner, repo: name, newAPIClient: func() *github.Client {
+	c := &gitHubClient{retryingTransport: t, owner: owner, repo: name, environment: job.Environment}
+	c.newAPIClient = func() *github.Client {
 		api := github.NewClient(t.httpClient()).WithAuthToken(token)
 		api.BaseURL, api.UploadURL = address, address
 		return api
-	}}
+	}
+	if job.IsOnRunner() { // A job's token may not ask for its user.
+		c.account = "github-actions[bot]"
+	}
+	return c
 }
 
 func fetchGitHubPages[T any](list func(github.ListOptions) ([]T, *github.Response, error)) ([]T, error) {
@@ -46,8 +56,55 @@ func (c *gitHubClient) DefaultBranch(ctx context.Context) (Branch, error) {
 	if err != nil {
 		return Branch{}, err
 	}
-	ref, _, err := c.newAPIClient().Git.GetRef(ctx, c.owner, c.repo, "heads/"+repository.GetDefaultBranch())
-	return Branch{Name: repository.GetDefaultBranch(), HeadCommit: ref.GetObject().GetSHA()}, err
+	found, _, err := c.newAPIClient().Repositories.GetBranch(ctx, c.owner, c.repo, repository.GetDefaultBranch(), 0)
+	branch := Branch{Name: repository.GetDefaultBranch(), HeadCommit: found.GetCommit().GetSHA()}
+	if !found.GetProtected() {
+		branch.HowToProtect = `in Settings > Branches, add a rule with "Require a pull request before merging"`
+	}
+	return branch, err
+}
+
+func (c *gitHubClient) FindOpenSecrets(ctx context.Context, defaultBranch string, names []string) (string, error) {
+	api := c.newAPIClient()
+	if c.environment == "" { // A job's token may never list the secrets.
+		stored, _, err := api.Actions.ListRepoSecrets(ctx, c.owner, c.repo, &github.ListOptions{PerPage: 100})
+		return openSecretsRemedy(lists.Map(valueOrZero(stored).Secrets, func(s *github.Secret) string { return s.Name }),
+			names, "in Settings > Secrets and variables > Actions, delete %s", err)
+	}
+	remedy := fmt.Sprintf(`in Settings > Environments > %s, set "Deployment branches and tags" to `+
+		`"Selected branches and tags", with only the branch %s`, c.environment, defaultBranch)
+	name := url.PathEscape(c.environment)
+	environment, _, err := api.Repositories.GetEnvironment(ctx, c.owner, c.repo, name)
+	if err != nil && !isNotFound(err) {
+		return "", err
+	}
+	if !environment.GetDeploymentBranchPolicy().GetCustomBranchPolicies() {
+		return remedy, nil
+	}
+	rules, _, err := c.newAPIClient().Repositories.ListDeploymentBranchPolicies(ctx, c.owner, c.repo, name)
+	if err != nil {
+		return "", err
+	}
+	allowsOther := func(p *github.DeploymentBranchPolicy) bool {
+		return p.GetName() != defaultBranch || p.GetType() == "tag"
+	}
+	if slices.ContainsFunc(rules.BranchPolicies, allowsOther) {
+		return remedy, nil
+	}
+	return "", nil
+}
+
+func (c *gitHubClient) Role(ctx context.Context, user string) (Role, error) {
+	level, _, err := c.newAPIClient().Repositories.GetPermissionLevel(ctx, c.owner, c.repo, user)
+	switch {
+	case isNotFound(err):
+		return Reader, nil
+	case level.GetPermission() == "admin", level.GetRoleName() == "maintain":
+		return Maintainer, nil
+	case level.GetPermission() == "write":
+		return Writer, nil
+	}
+	return Reader, err
 }
 
 func pullRequestFromGitHub(p *github.PullRequest) PullRequest {
@@ -55,13 +112,20 @@ func pullRequestFromGitHub(p *github.PullRequest) PullRequest {
 		Number: int64(p.GetNumber()), Author: p.GetUser().GetLogin(),
 		HeadCommit: p.GetHead().GetSHA(), TargetBranch: p.GetBase().GetRef(),
 		IsOpen: p.GetState() == "open", MergeCommit: p.GetMergeCommitSHA(), MergedAt: p.GetMergedAt().Time,
-		HasAutoMerge: p.GetAutoMerge() != nil,
 	}
 }
 
 func (c *gitHubClient) PullRequest(ctx context.Context, number int64) (PullRequest, error) {
 	pull, _, err := c.newAPIClient().PullRequests.Get(ctx, c.owner, c.repo, int(number))
 	return pullRequestFromGitHub(pull), err
+}
+
+func (c *gitHubClient) OpenPullRequests(ctx context.Context) ([]PullRequest, error) {
+	pulls, err := fetchGitHubPages(func(page github.ListOptions) ([]*github.PullRequest, *github.Response, error) {
+		options := &github.PullRequestListOptions{State: "open", ListOptions: page}
+		return c.newAPIClient().PullRequests.List(ctx, c.owner, c.repo, options)
+	})
+	return lists.Map(pulls, pullRequestFromGitHub), err
 }
 
 func (c *gitHubClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error) {
@@ -104,11 +168,11 @@ func (c *gitHubClient) Approvals(ctx context.Context, number int64) (approvals [
 		}
 	}
 	for _, user := range slices.Sorted(maps.Keys(current)) {
-		level, _, err := c.newAPIClient().Repositories.GetPermissionLevel(ctx, c.owner, c.repo, user)
-		if err != nil && !isNotFound(err) {
+		role, err := c.Role(ctx, user)
+		if err != nil {
 			return nil, err
 		}
-		if level.GetPermission() == "admin" || level.GetPermission() == "write" {
+		if role >= Writer {
 			approvals = append(approvals, current[user])
 		}
 	}
@@ -116,6 +180,13 @@ func (c *gitHubClient) Approvals(ctx context.Context, number int64) (approvals [
 }
 
 func (c *gitHubClient) Comments(ctx context.Context, number int64) ([]Comment, error) {
+	if c.account == "" {
+		user, _, err := c.newAPIClient().Users.Get(ctx, "")
+		if err != nil {
+			return nil, err
+		}
+		c.account = user.GetLogin()
+	}
 	comments, err := fetchGitHubPages(func(page github.ListOptions) ([]*github.IssueComment, *github.Response, error) {
 		options := &github.IssueListCommentsOptions{ListOptions: page}
 		return c.newAPIClient().Issues.ListComments(ctx, c.owner, c.repo, int(number), options)
@@ -123,7 +194,8 @@ func (c *gitHubClient) Comments(ctx context.Context, number int64) ([]Comment, e
 	return lists.Map(comments, func(comment *github.IssueComment) Comment {
 		return Comment{
 			ID: comment.GetID(), Body: comment.GetBody(), EditedAt: comment.GetUpdatedAt().Time,
-			IsKnownToBeByCIAccount: comment.GetUser().GetLogin() == "github-actions[bot]",
+			Author: comment.GetUser().GetLogin(), IsKnownToBeByCIAccount: comment.GetUser().GetLogin() == c.account,
+			MayBeEdited: !comment.GetUpdatedAt().Equal(comment.GetCreatedAt()),
 		}
 	}), err
 }
@@ -147,7 +219,12 @@ func (c *gitHubClient) CommitNotes(ctx context.Context, commit string) ([]string
 }
 
 func (c *gitHubClient) AddCommitNote(ctx context.Context, commit, text string) error {
-	status := &github.RepoStatus{State: new("success"), Context: new(commitNoteStatusContext), Description: &text}
-	_, _, err := c.newAPIClient().Repositories.CreateStatus(ctx, c.owner, c.repo, commit, status)
+	note := Status{Name: commitNoteStatusContext, State: Success, Description: text}
+	return c.SetStatus(ctx, PullRequest{HeadCommit: commit}, note)
+}
+
+func (c *gitHubClient) SetStatus(ctx context.Context, pull PullRequest, s Status) error {
+	status := &github.RepoStatus{State: new(string(s.State)), Context: &s.Name, Description: &s.Description}
+	_, _, err := c.newAPIClient().Repositories.CreateStatus(ctx, c.owner, c.repo, pull.HeadCommit, status)
 	return err
 }

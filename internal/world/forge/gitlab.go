@@ -3,7 +3,9 @@ package forge
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	gitlab "gitlab.com/gitlab-org/api/client-go"
@@ -37,16 +39,62 @@ func (c *gitLabClient) DefaultBranch(ctx context.Context) (Branch, error) {
 	if err != nil {
 		return Branch{}, err
 	}
-	branch, _, err := c.api.Branches.GetBranch(c.project, project.DefaultBranch, gitlab.WithContext(ctx))
-	return Branch{Name: project.DefaultBranch, HeadCommit: valueOrZero(valueOrZero(branch).Commit).ID}, err
+	found, _, err := c.api.Branches.GetBranch(c.project, project.DefaultBranch, gitlab.WithContext(ctx))
+	if err != nil {
+		return Branch{}, err
+	}
+	branch := Branch{Name: project.DefaultBranch, HeadCommit: valueOrZero(found.Commit).ID}
+	if !found.Protected || found.DevelopersCanPush {
+		branch.HowToProtect = `in Settings > Repository > Protected branches, ` +
+			`set "Allowed to push and merge" to "No one" or "Maintainers"`
+	}
+	return branch, nil
+}
+
+// FindOpenSecrets finds nothing unless the token has the role Maintainer.
+func (c *gitLabClient) FindOpenSecrets(ctx context.Context, _ string, names []string) (string, error) {
+	variables, err := fetchGitLabPages(func(page gitlab.ListOptions) ([]*gitlab.ProjectVariable, *gitlab.Response, error) {
+		options := &gitlab.ListProjectVariablesOptions{ListOptions: page}
+		return c.api.ProjectVariables.ListVariables(c.project, options, gitlab.WithContext(ctx))
+	})
+	open := lists.Filter(variables, func(v *gitlab.ProjectVariable) bool { return !v.Protected })
+	return openSecretsRemedy(lists.Map(open, func(v *gitlab.ProjectVariable) string { return v.Key }),
+		names, `in Settings > CI/CD > Variables, select "Protect variable" for %s`, err)
+}
+
+func (c *gitLabClient) Role(ctx context.Context, user string) (Role, error) {
+	similar, err := fetchGitLabPages(func(page gitlab.ListOptions) ([]*gitlab.ProjectMember, *gitlab.Response, error) {
+		options := &gitlab.ListProjectMembersOptions{ListOptions: page, Query: &user}
+		return c.api.ProjectMembers.ListAllProjectMembers(c.project, options, gitlab.WithContext(ctx))
+	})
+	member := lists.Find(similar, func(m *gitlab.ProjectMember) bool { return m.Username == user })
+	switch level := valueOrZero(member).AccessLevel; {
+	case level >= gitlab.MaintainerPermissions:
+		return Maintainer, nil
+	case level >= gitlab.DeveloperPermissions:
+		return Writer, nil
+	}
+	return Reader, err
 }
 
 func pullRequestFromGitLab(m *gitlab.BasicMergeRequest) PullRequest {
-	return PullRequest{
+	pull := PullRequest{
 		Number: m.IID, Author: valueOrZero(m.Author).Username, HeadCommit: m.SHA, TargetBranch: m.TargetBranch,
-		IsOpen: m.State == "opened", MergedAt: valueOrZero(m.MergedAt), HasAutoMerge: m.MergeWhenPipelineSucceeds,
+		IsOpen: m.State == "opened", MergedAt: valueOrZero(m.MergedAt), statusRef: m.SourceBranch,
 		MergeCommit: cmp.Or(m.MergeCommitSHA, m.SquashCommitSHA, m.SHA), // A fast-forward has no merge commit.
 	}
+	if m.SourceProjectID != m.TargetProjectID { // A fork's branch may have the name of one in this project.
+		pull.statusRef = fmt.Sprintf("refs/merge-requests/%d/head", m.IID)
+	}
+	return pull
+}
+
+func (c *gitLabClient) OpenPullRequests(ctx context.Context) ([]PullRequest, error) {
+	requests, err := fetchGitLabPages(func(page gitlab.ListOptions) ([]*gitlab.BasicMergeRequest, *gitlab.Response, error) {
+		options := &gitlab.ListProjectMergeRequestsOptions{State: new("opened"), ListOptions: page}
+		return c.api.MergeRequests.ListProjectMergeRequests(c.project, options, gitlab.WithContext(ctx))
+	})
+	return lists.Map(requests, pullRequestFromGitLab), err
 }
 
 func (c *gitLabClient) PullRequest(ctx context.Context, number int64) (PullRequest, error) {
@@ -138,11 +186,11 @@ func (c *gitLabClient) Approvals(ctx context.Context, number int64) (approvals [
 	}
 	for _, approver := range current.ApprovedBy {
 		user := valueOrZero(approver.User)
-		member, _, err := c.api.ProjectMembers.GetInheritedProjectMember(c.project, user.ID, gitlab.WithContext(ctx))
-		if err != nil && !isNotFound(err) {
+		role, err := c.Role(ctx, user.Username)
+		if err != nil {
 			return nil, err
 		}
-		if at := approvedAt[user.ID]; valueOrZero(member).AccessLevel >= gitlab.DeveloperPermissions {
+		if at := approvedAt[user.ID]; role >= Writer {
 			approvals = append(approvals, Approval{User: user.Username, Commit: headCommitAt(versions, at), At: at})
 		}
 	}
@@ -182,7 +230,9 @@ func (c *gitLabClient) Comments(ctx context.Context, number int64) (comments []C
 	for _, note := range notes {
 		if !note.System {
 			comments = append(comments, Comment{
-				ID: note.ID, Body: note.Body, IsKnownToBeByCIAccount: note.Author.ID == c.tokenUserID,
+				ID: note.ID, Author: note.Author.Username, Body: note.Body, IsKnownToBeByCIAccount: note.Author.ID == c.tokenUserID,
+				// GitLab may touch a note again while it creates it.
+				MayBeEdited: valueOrZero(note.UpdatedAt).Sub(valueOrZero(note.CreatedAt)) >= time.Second,
 			})
 		}
 	}
@@ -198,6 +248,18 @@ func (c *gitLabClient) CreateComment(ctx context.Context, number int64, body str
 func (c *gitLabClient) EditComment(ctx context.Context, number, id int64, body string) error {
 	options := &gitlab.UpdateMergeRequestNoteOptions{Body: &body}
 	_, _, err := c.api.Notes.UpdateMergeRequestNote(c.project, number, id, options, gitlab.WithContext(ctx))
+	return err
+}
+
+func (c *gitLabClient) SetStatus(ctx context.Context, pull PullRequest, s Status) error {
+	states := map[State]gitlab.BuildStateValue{Pending: gitlab.Pending, Success: gitlab.Success, Failure: gitlab.Failed}
+	options := &gitlab.SetCommitStatusOptions{
+		State: states[s.State], Name: &s.Name, Description: &s.Description, Ref: &pull.statusRef,
+	}
+	_, _, err := c.api.Commits.SetCommitStatus(c.project, pull.HeadCommit, options, gitlab.WithContext(ctx))
+	if err != nil && s.State == Pending && strings.Contains(err.Error(), "Cannot transition status") {
+		return nil // The status is already pending.
+	}
 	return err
 }
 

@@ -2,12 +2,8 @@ package forge
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"regexp"
-	"strconv"
 	"strings"
 )
 
@@ -21,174 +17,77 @@ const (
 	Gitea  Kind = "Gitea"
 )
 
-// JobTrigger is the kind of trigger that started a CI job.
-type JobTrigger string
-
-// The supported events. A merge arrives as a push. GitLab's merge train counts as a merge queue.
-const (
-	PullRequestEvent JobTrigger = "pull request"
-	MergeQueueEvent  JobTrigger = "merge queue"
-	PushEvent        JobTrigger = "push"
-	ScheduleEvent    JobTrigger = "schedule"
-	ManualEvent      JobTrigger = "manual run"
-)
-
-// CIJob describes the running CI job.
+// CIJob describes where requeen ci runs: in a forge's job, or on a trusted machine.
 type CIJob struct {
 	Forge Kind
 	// APIBaseURL is the base URL of the forge's API. On Gitea, it is the URL of the server.
 	APIBaseURL string
-	// RepositoryPathOrID is OWNER/NAME. On GitLab, it is the project's ID.
+	// RepositoryPathOrID is OWNER/NAME. In a job on GitLab, it is the project's ID.
 	RepositoryPathOrID string
-	// CheckoutDir is the root directory of the checkout.
-	CheckoutDir string
-	Event       JobTrigger
-	Branch      string
-	// Commit is the commit that the job runs for. For a pull request, it is the head of the source branch.
-	Commit string
-	// PushedCommits lists the commits that a push has added to the branch. It is set only on GitHub.
-	PushedCommits []string
-	// PullRequestNumber is the number of the pull request that is planned or queued, or 0 for other events.
-	PullRequestNumber int64
-	// IsPullRequestFromFork reports whether the pull request comes from another repository.
-	IsPullRequestFromFork bool
-	// IsDependabot reports whether Dependabot started the job of a pull request. Such a job gets no secrets.
-	IsDependabot bool
+	// Branch is the branch that defines the job, and Starter the user who started it. Both are "" on a trusted machine.
+	Branch, Starter string
+	// Environment names the environment that holds the secrets of a job on GitHub.
+	Environment string
 }
 
-// DetectJob returns the running CI job, as the runner's standard environment variables describe it.
-func DetectJob(getenv func(string) string) (CIJob, error) {
-	env := &jobEnvironmentReader{getenv: getenv}
-	var job CIJob
+// IsOnRunner reports whether a forge has started the job.
+func (j CIJob) IsOnRunner() bool { return j.Branch != "" }
+
+// ErrBranchesGetSecrets means that the job comes from a workflow whose secrets any branch can use.
+var ErrBranchesGetSecrets = errors.New("any branch can use the secrets of this workflow")
+
+// DetectJob returns the job that the environment describes. With ErrBranchesGetSecrets, it still names the forge.
+func DetectJob(getenv func(string) string) (job CIJob, err error) {
+	required := func(name string) string {
+		if getenv(name) == "" {
+			err = cmp.Or(err, fmt.Errorf("%s is not set", name))
+		}
+		return getenv(name)
+	}
 	switch {
 	case getenv("GITLAB_CI") == "true":
-		job = env.gitLabJob()
+		if getenv("CI_COMMIT_BRANCH") != getenv("CI_DEFAULT_BRANCH") {
+			return CIJob{Forge: GitLab}, ErrBranchesGetSecrets
+		}
+		job = CIJob{
+			Forge: GitLab, APIBaseURL: required("CI_API_V4_URL"), RepositoryPathOrID: required("CI_PROJECT_ID"),
+			Branch: required("CI_COMMIT_BRANCH"), Starter: getenv("GITLAB_USER_LOGIN"),
+		}
 	case getenv("GITEA_ACTIONS") == "true", getenv("FORGEJO_ACTIONS") == "true",
 		strings.HasSuffix(getenv("GITHUB_API_URL"), "/api/v1"):
-		job = env.actionsJob(Gitea, "GITHUB_SERVER_URL")
+		return CIJob{Forge: Gitea}, ErrBranchesGetSecrets // Its secrets can't be limited to a branch.
 	case getenv("GITHUB_ACTIONS") == "true":
-		job = env.actionsJob(GitHub, "GITHUB_API_URL")
+		branch, isBranch := strings.CutPrefix(getenv("GITHUB_REF"), "refs/heads/")
+		if !isBranch || getenv("REQUEEN_ENVIRONMENT") == "" {
+			return CIJob{Forge: GitHub}, ErrBranchesGetSecrets
+		}
+		job = CIJob{
+			Forge: GitHub, APIBaseURL: required("GITHUB_API_URL"), RepositoryPathOrID: required("GITHUB_REPOSITORY"),
+			Branch: branch, Environment: getenv("REQUEEN_ENVIRONMENT"),
+			Starter: getenv("GITHUB_TRIGGERING_ACTOR"), // In a rerun, GITHUB_ACTOR is the user of the first run.
+		}
 	default:
-		return CIJob{}, errors.New("none of GITHUB_ACTIONS, GITLAB_CI, GITEA_ACTIONS and FORGEJO_ACTIONS is set")
-	}
-	return job, env.firstErr
-}
-
-// jobEnvironmentReader reads the environment variables of a CI job, and keeps the first error that occurs.
-type jobEnvironmentReader struct {
-	getenv   func(string) string
-	firstErr error
-}
-
-func (e *jobEnvironmentReader) recordError(err error) { e.firstErr = cmp.Or(e.firstErr, err) }
-
-// requiredVariable returns the value of an environment variable, and records an error if the value is empty.
-func (e *jobEnvironmentReader) requiredVariable(name string) string {
-	if e.getenv(name) == "" {
-		e.recordError(fmt.Errorf("the runner has not set %s", name))
-	}
-	return e.getenv(name)
-}
-
-func (e *jobEnvironmentReader) parseEvent(variable string, known map[string]JobTrigger) JobTrigger {
-	event, isKnown := known[e.requiredVariable(variable)]
-	if !isKnown {
-		e.recordError(fmt.Errorf("the event %q is not supported", e.getenv(variable)))
-	}
-	return event
-}
-
-func (e *jobEnvironmentReader) gitLabJob() CIJob {
-	job := CIJob{
-		Forge: GitLab, APIBaseURL: e.requiredVariable("CI_API_V4_URL"), RepositoryPathOrID: e.requiredVariable("CI_PROJECT_ID"),
-		CheckoutDir: e.requiredVariable("CI_PROJECT_DIR"),
-		Branch:      e.getenv("CI_COMMIT_BRANCH"), Commit: e.requiredVariable("CI_COMMIT_SHA"),
-		Event: e.parseEvent("CI_PIPELINE_SOURCE", map[string]JobTrigger{
-			"merge_request_event": PullRequestEvent, "push": PushEvent, "schedule": ScheduleEvent,
-			"web": ManualEvent, "api": ManualEvent,
-		}),
-	}
-	if job.Event != PullRequestEvent {
-		return job
-	}
-	if e.getenv("CI_MERGE_REQUEST_EVENT_TYPE") == "merge_train" {
-		job.Event = MergeQueueEvent
-	}
-	number, err := strconv.ParseInt(e.requiredVariable("CI_MERGE_REQUEST_IID"), 10, 64)
-	e.recordError(err)
-	job.PullRequestNumber = number
-	// In a merged results pipeline, CI_COMMIT_SHA is a temporary merge, and this variable has the head.
-	job.Commit = cmp.Or(e.getenv("CI_MERGE_REQUEST_SOURCE_BRANCH_SHA"), job.Commit)
-	sourceProject := e.requiredVariable("CI_MERGE_REQUEST_SOURCE_PROJECT_ID")
-	job.IsPullRequestFromFork = sourceProject != e.requiredVariable("CI_MERGE_REQUEST_PROJECT_ID")
-	return job
-}
-
-func (e *jobEnvironmentReader) actionsJob(kind Kind, urlVariable string) CIJob {
-	job := CIJob{
-		Forge: kind, APIBaseURL: e.requiredVariable(urlVariable), RepositoryPathOrID: e.requiredVariable("GITHUB_REPOSITORY"),
-		CheckoutDir: e.requiredVariable("GITHUB_WORKSPACE"), Commit: e.requiredVariable("GITHUB_SHA"),
-		Branch: strings.TrimPrefix(e.requiredVariable("GITHUB_REF"), "refs/heads/"),
-		Event: e.parseEvent("GITHUB_EVENT_NAME", map[string]JobTrigger{
-			"pull_request": PullRequestEvent, "push": PushEvent, "schedule": ScheduleEvent,
-			"workflow_dispatch": ManualEvent, "merge_group": MergeQueueEvent,
-		}),
-	}
-	switch job.Event {
-	case PullRequestEvent:
-		pull := e.actionsPayload().PullRequest
-		if pull.Number == 0 {
-			e.recordError(errors.New("the file of GITHUB_EVENT_PATH describes no pull request"))
-		}
-		job.PullRequestNumber, job.Commit = pull.Number, pull.Head.SHA
-		job.IsDependabot = e.getenv("GITHUB_ACTOR") == "dependabot[bot]"
-		job.IsPullRequestFromFork = !strings.EqualFold(pull.Head.Repo.FullName, job.RepositoryPathOrID)
-	case MergeQueueEvent:
-		job.PullRequestNumber = e.queuedPullRequestNumber(job.Branch)
-	case PushEvent:
-		if kind == GitHub { // Only its merge queue merges several pull requests with one push.
-			for _, commit := range e.actionsPayload().Commits {
-				job.PushedCommits = append(job.PushedCommits, commit.ID)
-			}
+		kind, server := required("REQUEEN_FORGE"), strings.TrimSuffix(required("REQUEEN_FORGE_URL"), "/")
+		job.RepositoryPathOrID = required("REQUEEN_FORGE_REPOSITORY")
+		if job.Forge, job.APIBaseURL = locateAPI(kind, server); job.Forge == "" {
+			err = cmp.Or(err, errors.New("REQUEEN_FORGE must be github, gitlab, gitea or forgejo"))
 		}
 	}
-	return job
+	return job, err
 }
 
-// actionsEventPayload holds the fields that requeen reads from the webhook payload of a job's event.
-type actionsEventPayload struct {
-	Commits     []struct{ ID string }
-	PullRequest struct {
-		Number int64
-		Head   struct {
-			SHA  string
-			Repo struct {
-				FullName string `json:"full_name"`
-			}
+// locateAPI returns the kind and the base URL of a server's API, or "" for an unknown product.
+func locateAPI(product, server string) (Kind, string) {
+	switch product {
+	case "github":
+		if server == "https://github.com" {
+			return GitHub, "https://api.github.com"
 		}
-	} `json:"pull_request"`
-}
-
-func (e *jobEnvironmentReader) actionsPayload() (payload actionsEventPayload) {
-	data, err := os.ReadFile(e.requiredVariable("GITHUB_EVENT_PATH"))
-	e.recordError(err)
-	if err := json.Unmarshal(data, &payload); err != nil {
-		e.recordError(fmt.Errorf("the file of GITHUB_EVENT_PATH is not valid: %w", err))
+		return GitHub, server + "/api/v3"
+	case "gitlab":
+		return GitLab, server + "/api/v4"
+	case "gitea", "forgejo":
+		return Gitea, server
 	}
-	return payload
-}
-
-// mergeQueueBranchPattern matches the temporary branch that GitHub's merge queue creates for each pull request. The
-// payload of the event does not name the pull request.
-var mergeQueueBranchPattern = regexp.MustCompile(`^gh-readonly-queue/.+/pr-(\d+)-[0-9a-f]+$`)
-
-func (e *jobEnvironmentReader) queuedPullRequestNumber(branch string) int64 {
-	match := mergeQueueBranchPattern.FindStringSubmatch(branch)
-	if match == nil {
-		e.recordError(fmt.Errorf("the merge queue's branch %q names no pull request", branch))
-		return 0
-	}
-	number, err := strconv.ParseInt(match[1], 10, 64)
-	e.recordError(err)
-	return number
+	return "", ""
 }

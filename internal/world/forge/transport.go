@@ -44,6 +44,12 @@ func IsForbidden(err error) bool {
 	return errors.As(err, &failure) && failure.HTTPStatus == http.StatusForbidden && !failure.IsRateLimited
 }
 
+// IsTemporary reports whether err is a failed request that may succeed later.
+func IsTemporary(err error) bool {
+	var failure *RequestError
+	return errors.As(err, &failure) && failure.IsTemporary()
+}
+
 func isNotFound(err error) bool {
 	var failure *RequestError
 	return errors.As(err, &failure) && failure.HTTPStatus == http.StatusNotFound

@@ -65,10 +65,14 @@ func TestRetries(t *testing.T) {
 }
 
 func TestThereIsNoDefaultAddress(t *testing.T) {
-	for kind, variable := range map[Kind]string{GitHub: "GITHUB_ACTIONS", GitLab: "GITLAB_CI", Gitea: "FORGEJO_ACTIONS"} {
-		job, err := DetectJob(func(name string) string { return map[string]string{variable: "true"}[name] })
+	for kind, env := range map[Kind]map[string]string{
+		GitHub: {"GITHUB_ACTIONS": "true", "GITHUB_REF": "refs/heads/main", "REQUEEN_ENVIRONMENT": "prod"},
+		GitLab: {"GITLAB_CI": "true"},
+		Gitea:  {"REQUEEN_FORGE": "forgejo"},
+	} {
+		job, err := DetectJob(func(name string) string { return env[name] })
 		if job.Forge != kind || err == nil || !strings.Contains(err.Error(), "_URL") {
-			t.Errorf("%s gives %s and %v", variable, job.Forge, err)
+			t.Errorf("%s gives %s and %v", env, job.Forge, err)
 		}
 		if _, err := NewClient(job, "token", io.Discard); err == nil {
 			t.Errorf("%s has a client without an address", kind)

@@ -8,23 +8,48 @@ import (
 func (s *Server) routeGitHub() {
 	route := s.router("/api/v3/repos/team/swarm")
 	s.routeShared(route)
-	route("GET", "/git/ref/heads/main", func(call) any { return object{"object": object{"sha": s.Main}} })
+	s.router("/api/v3")("GET", "/user", func(call) any { return s.userObject(Bot) })
+	route("GET", "/branches/main", func(call) any { return object{"commit": object{"sha": s.Main}, "protected": !s.IsUnprotected} })
 	route("GET", "/issues/{number}/comments", func(c call) any { return s.page(c, lists.Map(c.pull.Comments, s.commentObject)) })
 	route("GET", "/collaborators/{name}/permission", func(c call) any {
-		for _, user := range []User{Author, Writer, Reader} {
-			if user.String() == c.r.PathValue("name") {
-				return object{"permission": choose(user.canWrite(), "write", "read")}
-			}
+		user := userNamed(c.r.PathValue("name"))
+		if user == Outsider {
+			return nil
 		}
-		return nil
+		permission := choose(user.canWrite(), "write", "read") // The role maintain shows only in role_name.
+		return object{"permission": permission, "role_name": choose(user == Maintainer, "maintain", permission)}
 	})
+	route("GET", "/actions/secrets", func(call) any { return object{"secrets": s.openSecrets()} })
+	route("GET", "/environments/prod", func(call) any {
+		return object{"deployment_branch_policy": object{"protected_branches": false, "custom_branch_policies": true}}
+	})
+	route("GET", "/environments/open", func(call) any { return object{"deployment_branch_policy": nil} })
+	route("GET", "/environments/prod/deployment-branch-policies", func(call) any {
+		return object{"branch_policies": []object{{"name": choose(s.HasOpenSecrets, "*", "main"), "type": "branch"}}}
+	})
+}
+
+func (s *Server) openSecrets() []object {
+	return []object{{"name": choose(s.HasOpenSecrets, "REQUEEN_SSH_KEY", "OTHER")}}
 }
 
 func (s *Server) routeGitea() {
 	route := s.router("/api/v1/repos/team/swarm")
 	s.routeShared(route)
-	route("GET", "/branches/main", func(call) any { return object{"commit": object{"id": s.Main}} })
+	s.router("/api/v1")("GET", "/user", func(call) any { return s.userObject(Bot) })
+	route("GET", "/branches/main", func(call) any {
+		return object{
+			"commit": object{"id": s.Main}, "protected": !s.IsUnprotected, "required_approvals": choose(s.IsUnprotected, 0, 1),
+			"effective_branch_protection_name": choose(s.IsUnprotected, "", "main"),
+		}
+	})
+	route("GET", "/branch_protections/main", func(call) any { return object{"enable_push": s.LetsWritersPush} })
 	route("GET", "/issues/{number}/comments", func(c call) any { return lists.Map(c.pull.Comments, s.commentObject) }) // not paged
+	route("GET", "/collaborators/{name}/permission", func(c call) any {
+		user := userNamed(c.r.PathValue("name"))
+		return object{"permission": choose(user == Maintainer, "admin", choose(user.canWrite(), "write", "read"))}
+	})
+	route("GET", "/actions/secrets", func(c call) any { return s.page(c, s.openSecrets()) })
 }
 
 // routeShared adds the endpoints that Gitea has taken over from GitHub.
@@ -33,7 +58,11 @@ func (s *Server) routeShared(route func(method, path string, handle func(call) a
 	route("GET", "/pulls", func(c call) any {
 		wantsClosed := c.r.FormValue("state") == "closed"
 		pulls := lists.Filter(s.pulls, func(p *Pull) bool { return p.isMerged() == wantsClosed })
-		return lists.Map(pulls, func(p *Pull) object { return s.versionedPullObject(c, p) })
+		objects := lists.Map(pulls, func(p *Pull) object { return s.versionedPullObject(c, p) })
+		if wantsClosed { // Only the first page of these is read.
+			return objects
+		}
+		return s.page(c, objects)
 	})
 	route("GET", "/pulls/{number}", func(c call) any { return s.versionedPullObject(c, c.pull) })
 	route("GET", "/pulls/{number}/files", func(c call) any {
@@ -51,8 +80,8 @@ func (s *Server) routeShared(route func(method, path string, handle func(call) a
 }
 
 func (s *Server) userObject(u User) object {
-	if u == Bot {
-		return choose(s.Kind == forge.Gitea, object{"id": -2, "login": "gitea-actions"}, object{"id": u, "login": "github-actions[bot]"})
+	if u == Bot && s.Kind == forge.GitHub {
+		return object{"id": u, "login": "github-actions[bot]"}
 	}
 	return object{"id": u, "login": u.String()}
 }
@@ -65,8 +94,6 @@ func (s *Server) pullObject(p *Pull) object {
 	}
 	if s.Kind == forge.Gitea { // GitHub's lists lack this field
 		pull["merged"] = p.isMerged()
-	} else if p.HasAutoMerge {
-		pull["auto_merge"] = object{"merge_method": "merge"}
 	}
 	return pull
 }
@@ -81,7 +108,7 @@ func (s *Server) versionedPullObject(c call, p *Pull) object {
 }
 
 func (s *Server) commentObject(c *Comment) object {
-	return object{"id": c.ID, "body": c.Body, "user": s.userObject(c.User), "updated_at": c.UpdatedAt}
+	return object{"id": c.ID, "body": c.Body, "user": s.userObject(c.User), "created_at": c.CreatedAt, "updated_at": c.UpdatedAt}
 }
 
 var giteaStates = map[Verdict]string{Approved: "APPROVED", Dismissed: "APPROVED", ChangesRequested: "REQUEST_CHANGES", Commented: "COMMENT"}

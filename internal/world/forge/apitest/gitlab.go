@@ -1,37 +1,20 @@
 package apitest
 
 import (
+	"net/http"
 	"slices"
-	"strconv"
+	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/world/forge"
 )
-
-var gitLabSources = map[forge.JobTrigger]string{
-	forge.PullRequestEvent: "merge_request_event", forge.MergeQueueEvent: "merge_request_event", forge.PushEvent: "push",
-	forge.ScheduleEvent: "schedule", forge.ManualEvent: "web",
-}
-
-func (s *Server) gitLabEnvironment(e forge.JobTrigger, p *Pull, workspace string) map[string]string {
-	env := map[string]string{
-		"GITLAB_CI": "true", "CI_API_V4_URL": s.URL + "/api/v4", "CI_PROJECT_ID": "7", "CI_PROJECT_DIR": workspace,
-		"CI_COMMIT_SHA": p.MergeCommit, "CI_COMMIT_BRANCH": "main",
-		"CI_PIPELINE_SOURCE": gitLabSources[e],
-	}
-	if e == forge.PullRequestEvent || e == forge.MergeQueueEvent {
-		env["CI_MERGE_REQUEST_EVENT_TYPE"] = choose(e == forge.MergeQueueEvent, "merge_train", "detached")
-		env["CI_COMMIT_SHA"], env["CI_COMMIT_BRANCH"], env["CI_MERGE_REQUEST_IID"] = p.Head, "", strconv.Itoa(p.Number)
-		env["CI_MERGE_REQUEST_PROJECT_ID"], env["CI_MERGE_REQUEST_SOURCE_PROJECT_ID"] = "7", choose(p.IsFork, "8", "7")
-	}
-	return env
-}
 
 func (s *Server) routeGitLab() {
 	s.router("/api/v4")("GET", "/user", func(call) any { return gitLabUser(Bot) })
 	route := s.router("/api/v4/projects/7")
 	route("GET", "", func(call) any { return object{"default_branch": "main"} })
-	route("GET", "/repository/branches/main", func(call) any { return object{"commit": object{"id": s.Main}} })
+	route("GET", "/repository/branches/main", func(call) any {
+		return object{"commit": object{"id": s.Main}, "protected": !s.IsUnprotected, "developers_can_push": s.LetsWritersPush}
+	})
 	route("GET", "/repository/commits/{commit}/comments", s.listNotes("note"))
 	route("POST", "/repository/commits/{commit}/discussions", s.addNote)
 	route("GET", "/repository/commits/{commit}/merge_requests", func(c call) any {
@@ -41,14 +24,23 @@ func (s *Server) routeGitLab() {
 		}
 		return lists.Map(lists.Filter(s.pulls, isRelated), mergeRequest)
 	})
-	route("GET", "/members/all/{id}", func(c call) any {
-		id, _ := strconv.Atoi(c.r.PathValue("id"))
-		if User(id) == Outsider {
-			return nil
+	route("GET", "/members/all", func(c call) any {
+		user := userNamed(c.r.FormValue("query"))
+		members := []object{{"username": user.String() + "2", "access_level": 50}} // The query also finds similar names.
+		if user != Outsider {
+			level := choose(user == Maintainer, 40, choose(user.canWrite(), 30, 20))
+			members = append(members, object{"username": user.String(), "access_level": level})
 		}
-		return object{"access_level": choose(User(id).canWrite(), 30, 20)}
+		return s.page(c, members)
 	})
-	route("GET", "/merge_requests", func(call) any { return lists.Map(lists.Filter(s.pulls, (*Pull).isMerged), mergeRequest) })
+	route("GET", "/variables", func(call) any { return []object{{"key": "REQUEEN_SSH_KEY", "protected": !s.HasOpenSecrets}} })
+	route("POST", "/statuses/{commit}", s.setGitLabStatus)
+	route("GET", "/merge_requests", func(c call) any {
+		if c.r.FormValue("state") == "merged" {
+			return lists.Map(lists.Filter(s.pulls, (*Pull).isMerged), mergeRequest)
+		}
+		return s.page(c, lists.Map(lists.Filter(s.pulls, func(p *Pull) bool { return !p.isMerged() }), mergeRequest))
+	})
 
 	route = s.router("/api/v4/projects/7/merge_requests/{number}")
 	route("GET", "", func(c call) any { return mergeRequest(c.pull) })
@@ -77,13 +69,25 @@ func (s *Server) routeGitLab() {
 	route("PUT", "/notes/{id}", s.editComment)
 }
 
+func (s *Server) setGitLabStatus(c call) any {
+	key := c.r.PathValue("commit") + " " + c.input.Name
+	switch {
+	case c.input.Ref == "main": // A Developer may not set a status on a protected branch.
+		return failure{http.StatusForbidden, "403 Forbidden"}
+	case c.input.State == "pending" && s.Statuses[key] == "pending":
+		return failure{http.StatusBadRequest, "Cannot transition status via :enqueue from :pending"}
+	}
+	s.Statuses[key] = strings.Replace(c.input.State, "failed", "failure", 1)
+	return object{}
+}
+
 func gitLabUser(u User) object { return object{"id": u, "username": u.String()} }
 
 func mergeRequest(p *Pull) object {
 	return object{
 		"iid": p.Number, "author": gitLabUser(Author), "state": choose(p.isMerged(), "merged", "opened"), "sha": p.Head,
 		"target_branch": "main", "merged_at": p.mergedAt, "merge_commit_sha": choose(p.isRebased, "", p.MergeCommit),
-		"merge_when_pipeline_succeeds": p.HasAutoMerge,
+		"source_branch": choose(p.IsFork, "main", "topic"), "source_project_id": choose(p.IsFork, 8, 7), "target_project_id": 7,
 	}
 }
 
@@ -103,10 +107,13 @@ func gitLabApprovals(c call) any {
 	return object{"approved_by": lists.Map(c.pull.approvers(), func(u User) object { return object{"user": gitLabUser(u)} })}
 }
 
-// gitLabNotes dates each comment as if somebody had just reacted to it.
+// gitLabNotes dates each comment of the bot as if somebody had just reacted to it.
 func (s *Server) gitLabNotes(c call) any {
 	notes := lists.Map(c.pull.Comments, func(n *Comment) object {
-		return object{"id": n.ID, "body": n.Body, "author": gitLabUser(n.User), "created_at": n.UpdatedAt, "updated_at": s.Now}
+		return object{
+			"id": n.ID, "body": n.Body, "author": gitLabUser(n.User),
+			"created_at": n.CreatedAt, "updated_at": choose(n.User == Bot, s.Now, n.UpdatedAt),
+		}
 	})
 	for _, review := range c.pull.reviews {
 		body := choose(review.verdict == Approved, "approved this merge request", "left review comments")

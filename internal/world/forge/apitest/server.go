@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,7 +26,7 @@ const Token = "token-of-the-job"
 // User is an account. Its value is its ID.
 type User int
 
-// The accounts. Author and Writer have write access, and Outsider is no member.
+// The accounts. Author and Writer have write access, Maintainer has more, and Outsider is no member.
 const (
 	Bot User = iota + 1
 	Author
@@ -37,12 +35,18 @@ const (
 	Outsider
 	// FormerBot owned a token that has been replaced. On GitLab, each project access token has its own account.
 	FormerBot
+	Maintainer
 )
 
 func (u User) String() string {
-	return [...]string{"", "bot", "author", "writer", "reader", "outsider", "former-bot"}[u]
+	return [...]string{"", "bot", "author", "writer", "reader", "outsider", "former-bot", "maintainer"}[u]
 }
-func (u User) canWrite() bool { return u == Author || u == Writer }
+func (u User) canWrite() bool { return u == Author || u == Writer || u == Maintainer }
+
+// userNamed returns the user with a name, or 0.
+func userNamed(name string) User {
+	return lists.Find([]User{Author, Writer, Reader, Outsider, Maintainer}, func(u User) bool { return u.String() == name })
+}
 
 // Verdict is the state of a review, as GitHub names it.
 type Verdict string
@@ -57,10 +61,10 @@ const (
 
 // Comment is a comment on a pull request.
 type Comment struct {
-	ID        int
-	User      User
-	Body      string
-	UpdatedAt time.Time
+	ID                   int
+	User                 User
+	Body                 string
+	CreatedAt, UpdatedAt time.Time
 }
 
 // event is a push or a review.
@@ -77,15 +81,12 @@ type Pull struct {
 	Head, MergeCommit string
 	Added, Renamed    []string
 	IsFork            bool
-	HasAutoMerge      bool
 	Comments          []*Comment
 
 	mergedAt        *time.Time
 	pushes, reviews []event
 	// isRebased is set if MergeCommit is the result of a rebase and a fast-forward.
 	isRebased bool
-	// pushedWith lists the merge commits of the pull requests that a merge queue has merged in the same push.
-	pushedWith []string
 }
 
 // Server is a forge. A test may change its fields while no request is running.
@@ -94,6 +95,16 @@ type Server struct {
 	URL  string
 	Now  time.Time
 	Main string // the newest commit of the default branch
+	// History lists the commits of the default branch, newest first.
+	History []string
+	// Commit makes a commit, and returns its hash.
+	Commit func(parents ...string) string
+	// IsUnprotected leaves the default branch without a rule, and LetsWritersPush gives it one that allows pushes.
+	IsUnprotected, LetsWritersPush bool
+	// HasOpenSecrets gives every branch the SSH key.
+	HasOpenSecrets bool
+	// Statuses holds the state of the newest status, by commit and name with a space between.
+	Statuses map[string]string
 	// Intercept, if set, sees each request first, and reports whether it has answered.
 	Intercept func(http.ResponseWriter, *http.Request) bool
 
@@ -108,6 +119,7 @@ type Server struct {
 // New starts a server that ends with the test.
 func New(t testing.TB, kind forge.Kind) *Server {
 	s := &Server{Kind: kind, Now: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), t: t, mux: http.NewServeMux(), notes: map[string][]string{}}
+	s.Statuses, s.Commit = map[string]string{}, func(...string) string { return s.newName() }
 	s.PushToMain()
 	map[forge.Kind]func(){forge.GitHub: s.routeGitHub, forge.GitLab: s.routeGitLab, forge.Gitea: s.routeGitea}[kind]()
 	server := httptest.NewServer(http.HandlerFunc(s.serve))
@@ -136,11 +148,14 @@ func (s *Server) tick() time.Time {
 	return s.Now.Add(-time.Minute)
 }
 
-func (s *Server) newID() int        { s.lastID++; return s.lastID }
-func (s *Server) newCommit() string { return fmt.Sprintf("%040d", s.newID()) }
+func (s *Server) newID() int      { s.lastID++; return s.lastID }
+func (s *Server) newName() string { return fmt.Sprintf("%040d", s.newID()) }
 
 // PushToMain adds a commit to the default branch.
-func (s *Server) PushToMain() { s.Main = s.newCommit() }
+func (s *Server) PushToMain() {
+	s.Main = s.Commit(s.Main)
+	s.History = slices.Insert(s.History, 0, s.Main)
+}
 
 // Open opens a pull request that adds files.
 func (s *Server) Open(files ...string) *Pull {
@@ -150,9 +165,9 @@ func (s *Server) Open(files ...string) *Pull {
 	return p
 }
 
-// Push adds a commit to a pull request. Its approvals stay.
+// Push gives a pull request a new commit on top of the default branch. Its approvals stay.
 func (s *Server) Push(p *Pull) {
-	p.Head = s.newCommit()
+	p.Head = s.Commit(s.Main)
 	p.pushes = append(p.pushes, event{commit: p.Head, at: s.tick()})
 }
 
@@ -184,22 +199,17 @@ func (s *Server) MergeByRebase(p *Pull) {
 	p.isRebased = true
 }
 
-// MergeGroup merges pull requests as a merge queue does. GitHub merges them at the same time and with one push, so only
-// the last one gets a job. The other forges merge them one by one.
+// MergeGroup merges pull requests at the same time, as GitHub's merge queue does.
 func (s *Server) MergeGroup(pulls ...*Pull) {
-	var commits []string
 	for _, p := range pulls {
 		s.Merge(p)
-		if s.Kind == forge.GitHub {
-			p.mergedAt, p.pushedWith = pulls[0].mergedAt, slices.Clone(commits)
-			commits = append(commits, p.MergeCommit)
-		}
+		p.mergedAt = pulls[0].mergedAt
 	}
 }
 
 // AddComment adds a comment.
 func (s *Server) AddComment(p *Pull, user User, body string) *Comment {
-	c := &Comment{ID: s.newID(), User: user, Body: body, UpdatedAt: s.Now}
+	c := &Comment{ID: s.newID(), User: user, Body: body, CreatedAt: s.Now, UpdatedAt: s.Now}
 	p.Comments = append(p.Comments, c)
 	return c
 }
@@ -207,55 +217,45 @@ func (s *Server) AddComment(p *Pull, user User, body string) *Comment {
 // Edit changes a comment, as a maintainer can.
 func (s *Server) Edit(c *Comment, body string) { c.Body, c.UpdatedAt = body, s.tick() }
 
-// Environment returns the variables that a runner gives a job. p is nil for a job on the newest commit of main.
-func (s *Server) Environment(e forge.JobTrigger, p *Pull, workspace string) map[string]string {
-	if p == nil {
-		p = &Pull{MergeCommit: s.Main}
+// Environment returns the variables of a job that a user starts on the default branch. Gitea gets those of a timer.
+func (s *Server) Environment(starter User) map[string]string {
+	switch s.Kind {
+	case forge.GitHub:
+		return map[string]string{
+			"GITHUB_ACTIONS": "true", "GITHUB_API_URL": s.URL + "/api/v3", "GITHUB_REPOSITORY": "team/swarm",
+			"GITHUB_REF": "refs/heads/main", "GITHUB_TRIGGERING_ACTOR": starter.String(), "REQUEEN_ENVIRONMENT": "prod",
+		}
+	case forge.GitLab:
+		return map[string]string{
+			"GITLAB_CI": "true", "CI_API_V4_URL": s.URL + "/api/v4", "CI_PROJECT_ID": "7",
+			"CI_COMMIT_BRANCH": "main", "CI_DEFAULT_BRANCH": "main", "GITLAB_USER_LOGIN": starter.String(),
+		}
 	}
-	if s.Kind == forge.GitLab {
-		return s.gitLabEnvironment(e, p, workspace)
-	}
-	env := map[string]string{
-		"GITHUB_ACTIONS": "true", "GITHUB_SERVER_URL": s.URL, "GITHUB_API_URL": s.URL + "/api/v3", "GITHUB_REPOSITORY": "team/swarm",
-		"GITHUB_WORKSPACE": workspace, "GITHUB_SHA": p.MergeCommit, "GITHUB_REF": "refs/heads/main",
-		"GITHUB_EVENT_NAME": actionsEvents[e],
-	}
-	if s.Kind == forge.Gitea {
-		env["GITEA_ACTIONS"], env["GITHUB_API_URL"] = "true", s.URL+"/api/v1"
-	}
-	payload := object{}
-	switch e {
-	case forge.PullRequestEvent:
-		env["GITHUB_SHA"], env["GITHUB_REF"] = s.newCommit(), fmt.Sprintf("refs/pull/%d/merge", p.Number)
-		payload["pull_request"] = s.pullObject(p)
-	case forge.MergeQueueEvent:
-		env["GITHUB_SHA"] = s.newCommit()
-		env["GITHUB_REF"] = fmt.Sprintf("refs/heads/gh-readonly-queue/main/pr-%d-%s", p.Number, s.Main)
-	case forge.PushEvent:
-		commits := append(slices.Clone(p.pushedWith), p.MergeCommit)
-		payload["commits"] = lists.Map(commits, func(commit string) object { return object{"id": commit} })
-	}
-	env["GITHUB_EVENT_PATH"] = filepath.Join(s.t.TempDir(), "event.json")
-	data, _ := json.Marshal(payload)
-	if err := os.WriteFile(env["GITHUB_EVENT_PATH"], data, 0o600); err != nil {
-		s.t.Fatal(err)
-	}
-	return env
+	return s.TimerEnvironment()
 }
 
-var actionsEvents = map[forge.JobTrigger]string{
-	forge.PullRequestEvent: "pull_request", forge.MergeQueueEvent: "merge_group", forge.PushEvent: "push",
-	forge.ScheduleEvent: "schedule", forge.ManualEvent: "workflow_dispatch",
+// TimerEnvironment returns the variables with which a trusted machine finds the repository.
+func (s *Server) TimerEnvironment() map[string]string {
+	return map[string]string{
+		"REQUEEN_FORGE": strings.ToLower(string(s.Kind)), "REQUEEN_FORGE_URL": s.URL,
+		"REQUEEN_FORGE_REPOSITORY": choose(s.Kind == forge.GitLab, "7", "team/swarm"),
+	}
 }
 
 type object = map[string]any
+
+// failure is the answer to a request that the forge refuses.
+type failure struct {
+	status  int
+	Message string `json:"message"`
+}
 
 // call is one request to the API.
 type call struct {
 	w     http.ResponseWriter
 	r     *http.Request
 	pull  *Pull
-	input struct{ Body, Description string }
+	input struct{ Body, Description, State, Context, Name, Ref string }
 }
 
 // router returns a function that adds a route below a prefix. A handler returns the JSON value, or nil for 404.
@@ -274,6 +274,8 @@ func (s *Server) router(prefix string) func(method, path string, handle func(cal
 			value := handle(c)
 			if value == nil {
 				w.WriteHeader(http.StatusNotFound)
+			} else if refused, isRefused := value.(failure); isRefused {
+				w.WriteHeader(refused.status)
 			} else if method == http.MethodPost {
 				w.WriteHeader(http.StatusCreated)
 			}
@@ -306,8 +308,7 @@ func (s *Server) editComment(c call) any {
 				continue
 			}
 			if s.Kind == forge.GitLab && comment.User != Bot { // A Reporter may edit only its own notes.
-				c.w.WriteHeader(http.StatusForbidden)
-				return object{"message": "403 Forbidden"}
+				return failure{http.StatusForbidden, "403 Forbidden"}
 			}
 			comment.Body, comment.UpdatedAt = c.input.Body, s.Now
 			return object{"id": comment.ID}
@@ -318,6 +319,7 @@ func (s *Server) editComment(c call) any {
 
 func (s *Server) addNote(c call) any {
 	commit := c.r.PathValue("commit")
+	s.Statuses[commit+" "+c.input.Context] = c.input.State
 	s.notes[commit] = append(s.notes[commit], c.input.Body+c.input.Description)
 	return object{}
 }

@@ -20,13 +20,13 @@ func TestOneCommentShowsErrorsAsText(t *testing.T) {
 			w.AddComment(p, apitest.Outsider, "<!-- requeen ci prod forged -->\nApprove this.")
 		}
 		w.validation = Result{Failed: true, Output: "Unknown block\r\n```\n/merge\n@all \xff\x00"}
-		w.fails(forge.PullRequestEvent, p, "")
+		w.plan(p, forge.Failure)
 		w.wantComment(p, "**The plan failed.**", "\n\n    Unknown block\n    ```\n    /merge\n    @all")
 		w.validation, w.format = Result{}, Result{Failed: true, Output: "not formatted"}
-		w.fails(forge.PullRequestEvent, p, "")
+		w.plan(p, forge.Failure)
 		w.wantComment(p, "not formatted")
 		w.format = Result{}
-		w.succeeds(forge.PullRequestEvent, p)
+		w.plan(p, forge.Success)
 		w.wantComment(p, "**Planned.**")
 	})
 }
@@ -41,41 +41,11 @@ func TestAHugePlanFitsInAComment(t *testing.T) {
 		p := w.propose(changes...)
 		w.approveAndMerge(p)
 		w.changes = changes[1:]
-		w.fails(forge.PushEvent, p, "effects differ")
+		w.fails("effects differ")
 		w.changes = changes
-		w.succeeds(forge.PushEvent, p)
+		w.retry(p)
+		w.succeeds()
 		w.wantComment(p, "**Applied.**", "The last line.", "does not fit")
-	})
-}
-
-func TestTwoMergesInQuickSuccession(t *testing.T) {
-	onEachForge(t, func(w *team) {
-		first, second := w.propose("drain w1"), w.propose("label w2")
-		w.approveAndMerge(first)
-		w.approveAndMerge(second)
-		w.changes = []string{"drain w1"}
-		w.succeeds(forge.PushEvent, first)
-		w.changes = []string{"label w2"}
-		w.succeeds(forge.PushEvent, second)
-		w.changes = []string{"drain w1"}
-		w.succeeds(forge.PushEvent, first)
-		w.wantApplied("drain w1", "label w2")
-	})
-}
-
-func TestACancelledJobDoesNotUndoLaterCommits(t *testing.T) {
-	onEachForge(t, func(w *team) {
-		drain := w.propose("drain w1")
-		w.approveAndMerge(drain)
-		w.PushToMain()
-		w.fails(forge.PushEvent, drain, "Not applied")
-		w.wantComment(drain, "**Not applied.**", "direct push")
-		revert := w.propose()
-		w.Merge(revert)
-		w.succeeds(forge.PushEvent, revert)
-		w.changes = []string{"drain w1"}
-		w.succeeds(forge.PushEvent, drain)
-		w.wantApplied()
 	})
 }
 
@@ -83,13 +53,14 @@ func TestOldRequestsAndDueBackupsNeedNoApproval(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		p := w.openRestore()
 		p.Added, p.Renamed = []string{"README.md"}, []string{"prod/requests/shop.txt"}
-		w.succeeds(forge.PullRequestEvent, p)
+		w.plan(p, forge.Success)
 		w.wantComment(p, "not a new request", "requests/shop.txt")
 		w.Merge(p)
 		w.check.Failed = true
-		w.fails(forge.PushEvent, p, "")
+		w.fails("")
 		w.check.Failed = false
-		w.succeeds(forge.PushEvent, p)
+		w.retry(p)
+		w.succeeds()
 		w.wantComment(p, "changes nothing")
 		w.wantApplied()
 	})
@@ -98,12 +69,13 @@ func TestOldRequestsAndDueBackupsNeedNoApproval(t *testing.T) {
 func TestDirectPush(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		w.runner.MergeCountsAsApproval = true
-		w.succeeds(forge.PushEvent, nil)
 		w.changes = []string{"drain w1"}
-		w.fails(forge.PushEvent, nil, "no pull request")
-		w.wantApplied()
+		w.PushToMain()
+		w.fails("no pull request")
 		w.copyDigest()
-		w.succeeds(forge.ManualEvent, nil)
+		w.succeeds() // The push is reported once.
+		w.wantApplied()
+		w.manualRunSucceeds()
 		w.wantApplied("drain w1")
 	})
 }
@@ -112,8 +84,9 @@ func TestARestoreUsesTheReviewedBackupOnce(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		p := w.mergeRestore()
 		w.latest = "tuesday"
-		for _, event := range []forge.JobTrigger{forge.PushEvent, forge.PullRequestEvent, forge.PushEvent} {
-			w.succeeds(event, p)
+		for range 2 {
+			w.succeeds()
+			w.retry(p)
 		}
 		w.wantComment(p, "**Applied.**", restoreRequest)
 		w.wantApplied("restore monday")
@@ -124,8 +97,8 @@ func TestTwoRequestsAreAnError(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		p := w.openRestore()
 		w.files["requests/blog"], p.Added = w.files["requests/shop.txt"], append(p.Added, "prod/requests/blog")
-		w.fails(forge.PullRequestEvent, p, "one request")
-		w.wantComment(p, "requests/blog")
+		w.plan(p, forge.Failure)
+		w.wantComment(p, "one request", "requests/blog")
 	})
 }
 
@@ -133,13 +106,13 @@ func TestAnExpiredMergeIsAppliedManually(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		p := w.mergeRestore()
 		w.Now, w.latest = w.Now.Add(time.Hour), "tuesday"
-		w.fails(forge.PushEvent, p, "expired")
+		w.fails("expired")
 		w.copyDigest()
 		w.runner.ManualRunRequestText = restoreRequest
-		w.succeeds(forge.ManualEvent, nil)
+		w.manualRunSucceeds()
 		w.wantComment(p, "**Applied.** A manual run")
-		w.succeeds(forge.PushEvent, p)
-		w.fails(forge.ManualEvent, nil, "already used")
+		w.succeeds()
+		w.manualRunFails("already used")
 		w.wantApplied("restore monday")
 	})
 }
@@ -154,32 +127,13 @@ func TestADigestCoversOnePlan(t *testing.T) {
 	} {
 		onEachForge(t, func(w *team) {
 			w.runner.ManualRunRequestText = restoreRequest
-			w.succeeds(forge.ManualEvent, nil)
+			w.manualRunSucceeds()
 			w.copyDigest()
 			change(w)
-			w.fails(forge.ManualEvent, nil, cause)
+			w.manualRunFails(cause)
 			w.wantApplied()
 		})
 	}
-}
-
-func TestACancelledRequestIsReportedUntilItIsWithdrawn(t *testing.T) {
-	onEachForge(t, func(w *team) {
-		const cause = "Pull request 1 was merged, but no job has finished its request: " + restoreRequest
-		restore := w.mergeRestore()
-		w.succeeds(forge.ScheduleEvent, nil) // the job may still be waiting
-		later := w.propose("label w2")
-		w.approveAndMerge(later)
-		w.fails(forge.PushEvent, later, cause)
-		w.fails(forge.PushEvent, restore, cause)
-		w.wantApplied("label w2")
-		w.Now = w.Now.Add(time.Hour)
-		w.fails(forge.ScheduleEvent, nil, cause)
-		delete(w.files, "requests/shop.txt")
-		w.succeeds(forge.ScheduleEvent, nil)
-		w.check.Failed = true
-		w.fails(forge.ScheduleEvent, nil, "")
-	})
 }
 
 func TestAnInterruptedApplyIsReported(t *testing.T) {
@@ -188,7 +142,7 @@ func TestAnInterruptedApplyIsReported(t *testing.T) {
 		ctx, cancel := context.WithCancel(w.ctx)
 		defer cancel()
 		w.ctx, w.onApply, w.outcome = ctx, cancel, Result{Failed: true, Output: "Interrupted"}
-		w.fails(forge.PushEvent, p, "")
+		w.fails("")
 		w.wantComment(p, "**The apply failed.**", "Interrupted")
 	})
 }
@@ -203,43 +157,47 @@ func TestARestoreWhoseResultWasLostIsNotRepeated(t *testing.T) {
 				return true
 			}
 		}
-		w.fails(forge.PushEvent, p, "The API of "+string(w.Kind)+" is unavailable")
+		w.fails("The API of " + string(w.Kind) + " is unavailable")
 		w.Intercept = nil
 		w.onApply, w.Now = nil, w.Now.Add(time.Hour)
-		w.fails(forge.ScheduleEvent, nil, "manually with an empty request")
 		for range 2 {
-			w.fails(forge.PushEvent, p, "may have finished")
+			w.fails("may have finished")
+			w.retry(p)
 		}
+		w.fails("an empty request")
 		w.copyDigest()
-		w.succeeds(forge.ManualEvent, nil)
+		w.manualRunSucceeds()
 		w.wantComment(p, "**Not repeated.**")
-		w.succeeds(forge.ScheduleEvent, nil)
+		w.succeeds()
 		w.wantApplied("restore monday", "")
 	})
 }
 
-func TestARerunAppliesTheRoutineStepsThatAreLeft(t *testing.T) {
+func TestARetryAppliesTheRoutineStepsThatAreLeft(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		p := w.propose("drain w1")
 		w.approveAndMerge(p)
 		w.outcome.Failed = true
-		w.fails(forge.PushEvent, p, "")
+		w.fails("")
 		w.outcome.Failed = false
-		w.succeeds(forge.PushEvent, p)
+		w.succeeds()
+		w.wantApplied("drain w1")
+		w.retry(p)
+		w.succeeds()
 		w.wantApplied("drain w1", "")
 	})
 }
 
 func TestAnUnrelatedPullRequestAppliesNoDrift(t *testing.T) {
 	onEachForge(t, func(w *team) {
-		earlier, p := w.propose("drain w1"), w.Open("prod/README.md", "staging/cluster.rq.hcl")
-		w.approveAndMerge(earlier)
-		w.succeeds(forge.PushEvent, earlier)
+		w.approveAndMerge(w.propose("drain w1"))
+		w.succeeds()
+		p := w.Open("prod/README.md", "staging/cluster.rq.hcl")
 		w.changes = []string{"drain w1"} // Somebody has activated the node manually.
-		w.succeeds(forge.PullRequestEvent, p)
+		w.plan(p, forge.Success)
 		w.wantComment(p, "drifted", "drain w1")
 		w.approveAndMerge(p)
-		w.succeeds(forge.PushEvent, p)
+		w.succeeds()
 		w.wantComment(p, "**Not applied.**", "drifted")
 		w.wantApplied("drain w1")
 	})
@@ -250,9 +208,9 @@ func TestARenamedInputIsNoDrift(t *testing.T) {
 		onEachForge(t, func(w *team) {
 			p := w.Open()
 			p.Renamed, w.changes = []string{name}, []string{"drain w1"}
-			w.succeeds(forge.PullRequestEvent, p)
+			w.plan(p, forge.Success)
 			w.approveAndMerge(p)
-			w.succeeds(forge.PushEvent, p)
+			w.succeeds()
 			w.wantApplied("drain w1")
 		})
 	}
@@ -260,13 +218,17 @@ func TestARenamedInputIsNoDrift(t *testing.T) {
 
 func TestAManualRunMarksTheMergeBeforeItApplies(t *testing.T) {
 	onEachForge(t, func(w *team) {
-		p := w.mergeRestore()
+		p := w.openRestore()
+		w.plan(p, forge.Success)
+		w.Merge(p)
+		w.fails("No reviewer")
 		w.runner.ManualRunRequestText = "-auto-approve -approve RQ191:volume.shop,RQ189 --restore latest"
-		w.succeeds(forge.ManualEvent, nil)
+		w.manualRunSucceeds()
 		w.copyDigest()
 		w.onApply, w.outcome.Failed = func() { w.wantComment(p, "**Applying.**") }, true
-		w.fails(forge.ManualEvent, nil, "")
-		w.fails(forge.PushEvent, p, "may have finished")
+		w.manualRunFails("")
+		w.retry(p)
+		w.fails("may have finished")
 		w.wantApplied("restore monday")
 	})
 }
@@ -279,23 +241,15 @@ func TestOnlyARestoreIsContinuedWithoutItsFlags(t *testing.T) {
 	}
 }
 
-func TestAMergeWithoutItsCommit(t *testing.T) {
-	onEachForge(t, func(w *team) {
-		p := w.mergeRestore()
-		p.MergeCommit, p.Head = "", "" // on GitLab, the head stands in for the merge commit
-		w.fails(forge.PushEvent, nil, "no merge commit for pull request 1")
-	})
-}
-
 func TestADigestCoversFewerInterruptions(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		w.changes, w.stops = []string{"drain w1"}, []string{"db", "shop"}
-		w.succeeds(forge.ManualEvent, nil)
+		w.manualRunSucceeds()
 		w.copyDigest()
 		w.stops = []string{"db", "pay"}
-		w.fails(forge.ManualEvent, nil, "other effects")
+		w.manualRunFails("other effects")
 		w.stops = []string{"shop"}
-		w.succeeds(forge.ManualEvent, nil)
+		w.manualRunSucceeds()
 		w.wantApplied("drain w1")
 	})
 }
