@@ -124,7 +124,8 @@ func (r *Runner) Run(ctx context.Context) error {
 	if r.IsManual {
 		checks = append(checks, r.checkStarterIsMaintainer)
 		parts = []func(context.Context) error{r.applyPendingMerges, r.planOrApplyManualRun}
-	} else if r.ChecksDrift {
+	}
+	if r.ChecksDrift {
 		parts = append(parts, r.checkDrift)
 	}
 	for _, check := range checks {

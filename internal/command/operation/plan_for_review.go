@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -35,8 +34,8 @@ func (c *Commands) PlanForReview(ctx context.Context, opts ApplyOptions, file st
 		return nil, err
 	}
 	isRecorded := c.ws.Recording != nil
-	if isRecorded && slices.ContainsFunc(opts.ApprovedCodes, func(code string) bool { return strings.Contains(code, ":") }) {
-		return nil, &workspace.NeedsLivePlanError{Reasons: []string{"-approve names something that has to be looked up."}}
+	if isRecorded && len(opts.ApprovedCodes) > 0 {
+		return nil, &workspace.NeedsLivePlanError{Reasons: []string{"The problems that -approve accepts have to be looked up."}}
 	}
 	known, err := c.ValidateApprovals(ctx, opts.ApprovedCodes)
 	if err != nil {

@@ -247,11 +247,13 @@ func TestCIFinishesACancelledRestore(t *testing.T) {
 		p.cluster.BeforeStop = nil
 		p.retry(pull)
 		p.pass(1, "may have finished")
+		env := p.env
 		p.env = append(p.env, "REQUEEN_REQUEST="+request) // the operator chooses to repeat the restore
 		digest := p.digest()
 		p.env = append(p.env, "REQUEEN_DIGEST="+digest)
 		p.pass(0, "", "-manual")
 		p.wantFile("damage", false)
+		p.env = env
 		p.pass(0, "", "-check-drift")
 	})
 }

@@ -41,9 +41,7 @@ func TestCIAppliesMergesInOrder(t *testing.T) {
 
 func TestCIReportsAMergeThatARestoreHasOmitted(t *testing.T) {
 	inPipeline(t, forge.GitHub, func(p *pipeline) {
-		p.play("declare w1 drain\nrequeen fmt")
-		p.Merge(p.Open("cluster.rq.hcl"))
-		p.pass(1, "No unedited comment")
+		p.mergeWithoutReview("declare w1 drain\nrequeen fmt")
 		p.cluster.Write(p.shop(), "damage")
 		p.review(p.request(rollbackRequest))
 		p.pass(1, "Pull request 1 is merged, but has not been applied")
