@@ -159,7 +159,7 @@ func TestEscape(t *testing.T) {
 func TestVariablesAreTold(t *testing.T) {
 	told := map[string]bool{"TERM": true, "PATH": true, "XDG_RUNTIME_DIR": true, "HOME": true, "COLUMNS": true, "STORAGE_EMULATOR_HOST": true} // as every program has them
 	told["RQ_SEED"], told["RQ_SAMPLE"], told["RQ_LAB_SUFFIX"], told["RQ_TORTURE"] = true, true, true, true                                     // read by tests and the benchmark alone
-	told["TMPDIR"], told["GOGC"] = true, true                                                                                                  // as every Go program has them
+	told["TMPDIR"], told["GOGC"], told["TZ"] = true, true, true                                                                                // as every Go program has them
 	for _, v := range variables {
 		for name := range strings.SplitSeq(v.Name, ", ") {
 			told[name] = true

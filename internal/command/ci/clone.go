@@ -140,7 +140,7 @@ func (c *Clone) Unpack(ctx context.Context, tree, configDir, root string) error 
 	return isolated.Unpack(ctx, c.gitDir, tree, configDir, root)
 }
 
-// isFaultOfFiles reports whether an error of Commits is caused by a commit's content, so that a retry can't help.
+// isFaultOfFiles reports whether an error is caused by a commit's content, and not by this machine.
 func isFaultOfFiles(err error) bool {
 	return errors.Is(err, errCannotMerge) || errors.Is(err, isolated.ErrRefused)
 }

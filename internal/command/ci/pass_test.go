@@ -43,9 +43,10 @@ func TestOnePassPlansAllPullRequests(t *testing.T) {
 		if w.observations != 1 || slices.ContainsFunc(w.trusted, func(commit string) bool { return commit != w.Main }) {
 			w.t.Errorf("the pass has observed %d times, with the commits %q", w.observations, w.trusted)
 		}
+		w.wantStatus(unreachable, forge.Failure)
+		w.wantIdlePass()
 		delete(w.broken, unreachable.Head)
-		w.succeeds()
-		w.wantStatus(unreachable, forge.Success)
+		w.plan(unreachable, forge.Success)
 		w.wantIdlePass()
 
 		w.Now, w.latest = w.Now.Add(2*time.Hour), "tuesday" // The restore's plan expires.

@@ -43,11 +43,14 @@ func (r *Runner) updatePullRequest(ctx context.Context, pull forge.PullRequest) 
 		r.logf("The comment is left for the next pass.")
 		return err
 	}
-	if isFaultOfFiles(planErr) {
+	if forge.IsTemporary(planErr) {
+		return planErr
+	}
+	var failure error
+	if planErr != nil { // The comment records it, so that it delays no later pass.
 		proposed.Result = failedResult(planErr)
 		r.logf("%s", proposed.Result.Output)
-	} else if planErr != nil {
-		return planErr
+		failure = Result{Failed: !isFaultOfFiles(planErr)}.Err()
 	}
 	shown, err := r.recordProposal(ctx, pull, c, proposed)
 	if err != nil {
@@ -59,7 +62,7 @@ func (r *Runner) updatePullRequest(ctx context.Context, pull forge.PullRequest) 
 	if !forge.IsTemporary(err) { // Otherwise the next pass tries again.
 		c.PlannedMerge, c.LastCommandID = r.testMergeName(pull), asked.lastID
 	}
-	return cmp.Or(r.writeComment(ctx, c, shown.status, shown.message), err)
+	return cmp.Or(r.writeComment(ctx, c, shown.status, shown.message), err, failure)
 }
 
 func (r *Runner) testMergeName(pull forge.PullRequest) string {

@@ -113,7 +113,7 @@ func pinBackupsUntilPlanExpires(
 		case err != nil:
 			return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + id + " can't be pinned",
 				Detail: words.Sentence(diag.Hide(err.Error())) + " A prune could delete it during the review.",
-				Remedy: "make the repository writable, and run the job again. Or restore without the pipeline"}
+				Remedy: "make the repository writable, and comment /requeen retry. Or restore without the pipeline"}
 		default:
 			p.Hazards = append(p.Hazards, document.Hazard{Code: diag.OlderHoldsData,
 				Text:   fmt.Sprintf("Backup %s could not be pinned. A prune may delete it once a newer backup exists.", id),

@@ -159,20 +159,6 @@ func (e Effects) HasOnlyRoutineBackups() bool {
 	return len(e.Changes)+len(e.Approvals)+len(e.Losses) == 0
 }
 
-// Union returns the effects that the approvals of two plans cover together. The result selects no backup to
-// restore. Compare still notices another backup, because the ID of each change covers its backup.
-func (e Effects) Union(other Effects) Effects {
-	return Effects{
-		Changes:       slices.Concat(e.Changes, other.Changes),
-		Impacts:       slices.Concat(e.Impacts, other.Impacts),
-		Approvals:     slices.Concat(e.Approvals, other.Approvals),
-		Losses:        slices.Concat(e.Losses, other.Losses),
-		Interruptions: slices.Concat(e.Interruptions, other.Interruptions),
-		Deletions:     slices.Concat(e.Deletions, other.Deletions),
-		Unmet:         slices.Concat(e.Unmet, other.Unmet),
-	}
-}
-
 // Digest returns a hash of the effects, which stays the same when an unchanged cluster is planned again.
 func (e Effects) Digest() string {
 	e.BackupsAsOf, e.Unmet, e.Deletions = time.Time{}, nil, nil
