@@ -32,6 +32,7 @@ type initFlags struct {
 	from, out, name, become, repository string
 	identity, newIdentity               string
 	ci, ciArchive                       string
+	ciTimer                             bool
 	recipients                          []string
 	scheduleFlags
 }
@@ -68,11 +69,12 @@ nodes from the hosts' disks. The configuration then has a repository only if you
 -repository, and requeen plan and requeen apply recover the swarm. An auto-locked swarm
 needs its unlock key in the environment variable UNLOCK_KEY.
 
-With -ci, requeen also writes a workflow that plans pull requests and applies merges, and
-prints the secrets to create. It writes the host keys that your SSH client trusts to
-known_hosts, and the checksum of the archive that jobs install to requeen.pin. Anyone who
-can push a branch can then reach the hosts. For an existing configuration, omit -from. Run
-the command again to add the keys of new hosts, or with -ci-archive to replace requeen.pin.`,
+With -ci, requeen also writes a workflow that plans pull requests and applies merges, or a
+systemd timer for Gitea and Forgejo, and prints the set-up steps. It replaces a workflow
+whose secrets every branch can use. It writes the host keys that your SSH client trusts to
+known_hosts, and the checksum of the archive that jobs install to requeen.pin. For an
+existing configuration, omit -from. Run the command again to add the keys of new hosts, or
+with -ci-archive to replace requeen.pin.`,
 		Example: `  requeen init -from ssh://root@m1 -out clusters/prod -name prod
   requeen init -from ssh://root@m1 -repository s3://my-bucket/swarm \
       -new-identity ~/requeen-identity.txt -schedule 03:10 -notify ALERT_URL
@@ -98,6 +100,7 @@ the command again to add the keys of new hosts, or with -ci-archive to replace r
 	cmd.Flags().StringVar(&f.newIdentity, "new-identity", "", "generate a new identity, and write it to the new `FILE`")
 	cmd.Flags().StringVar(&f.ci, "ci", "", "write a workflow for `FORGE`: github, gitlab, gitea or forgejo")
 	mayBe(cmd, "ci", pipeline.Forges...)
+	cmd.Flags().BoolVar(&f.ciTimer, "ci-timer", false, "with -ci, write a systemd timer instead of a workflow")
 	cmd.Flags().StringVar(&f.ciArchive, "ci-archive", "", "`URL` of the requeen archive that jobs install (default: this version's release for linux/amd64)")
 	f.register(cmd)
 	return cmd
@@ -106,7 +109,7 @@ the command again to add the keys of new hosts, or with -ci-archive to replace r
 func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	ctx, stop := terminal.CancelOnInterrupt(cmd.Context())
 	defer stop()
-	if hasConfiguration := roomFor(f.out) != nil; hasConfiguration && (f.ci != "" || f.ciArchive != "") {
+	if hasConfiguration := roomFor(f.out) != nil; hasConfiguration && f.asksForCI() {
 		return a.initCIFilesOnly(ctx, cmd, f)
 	}
 	from, err := f.connection()

@@ -15,13 +15,15 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// prepareCIFilesIfRequested prepares the CI files that -ci or -ci-archive ask for. It returns nil if neither flag is set.
+func (f initFlags) asksForCI() bool { return f.ci != "" || f.ciArchive != "" || f.ciTimer }
+
+// prepareCIFilesIfRequested prepares the CI files. It returns nil if no flag asks for them.
 func (f initFlags) prepareCIFilesIfRequested(ctx context.Context) (*pipeline.Setup, error) {
-	if f.ci == "" && f.ciArchive == "" {
+	if !f.asksForCI() {
 		return nil, nil
 	}
 	return pipeline.Prepare(ctx, pipeline.Options{
-		Forge: f.ci, ConfigDir: f.out, ArchiveURL: f.ciArchive, RunningVersion: version,
+		Forge: f.ci, Timer: f.ciTimer, ConfigDir: f.out, ArchiveURL: f.ciArchive, RunningVersion: version,
 	})
 }
 
@@ -40,7 +42,7 @@ func (f initFlags) checkCompleteForCI() error {
 func (a *app) initCIFilesOnly(ctx context.Context, cmd *cobra.Command, f initFlags) error {
 	var unused []string
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-		if flag.Changed && !slices.Contains([]string{"out", "ci", "ci-archive"}, flag.Name) {
+		if flag.Changed && !slices.Contains([]string{"out", "ci", "ci-archive", "ci-timer"}, flag.Name) {
 			unused = append(unused, "-"+flag.Name)
 		}
 	})
@@ -85,8 +87,5 @@ func (a *app) writeCIFiles(ctx context.Context, setup *pipeline.Setup, dir strin
 func (a *app) printCISetupInstructions(result *pipeline.Result, first int) {
 	for i, step := range result.UserInstructions {
 		_, _ = fmt.Fprintf(a.Out, "%3d. %s\n", first+i, strings.ReplaceAll(step, "\n", "\n     "))
-	}
-	if result.HostAccessWarning != "" {
-		_, _ = fmt.Fprintf(a.Out, "\n%s\n", result.HostAccessWarning)
 	}
 }

@@ -63,18 +63,22 @@ func (c ciClone) init(flags string, want int, parts ...string) {
 
 func TestInitCIWritesTheExamples(t *testing.T) {
 	c := newCIClone(t)
-	for _, forge := range pipeline.Forges {
+	for forge, protection := range map[string]string{"github": "only deployment branch", "gitlab": "protected runner"} {
 		c.init("-out prod -ci="+forge, 0, "REQUEEN_SSH_KEY", "REQUEEN_IDENTITY", "AWS_SECRET_ACCESS_KEY", "ALERT_URL",
-			"Whoever can push a branch can then reach the hosts", "-ci-archive URL")
+			protection, "-ci-archive URL")
 	}
 	c.init("-out staging -ci=github", 0)
+	c.init("-out prod -ci=gitea", 0, "REQUEEN_FORGE gitea", "REQUEEN_CI_TOKEN", "ALERT_URL", "systemctl enable")
+	for _, unit := range []string{".service", ".timer", "-drift.service", "-drift.timer"} {
+		file := ".systemd/requeen-prod" + unit
+		golden(t, filepath.Join(os.Getenv("EXAMPLE"), "..", "gitea", file), c.sh("cat "+file))
+	}
 	for file, example := range map[string]string{
 		".github/workflows/requeen-prod.yml": "github-actions", ".github/workflows/requeen-staging.yml": "github-actions",
-		".gitea/workflows/requeen-prod.yml": "gitea", ".forgejo/workflows/requeen-prod.yml": "gitea",
 		".gitlab/requeen-prod.yml": "gitlab", ".gitlab-ci.yml": "gitlab",
 	} {
 		text := c.sh("cat " + file)
-		if err, lines := yaml.Unmarshal([]byte(text), new(yaml.Node)), strings.Count(text, "\n"); err != nil || lines > 40 {
+		if err, lines := yaml.Unmarshal([]byte(text), new(yaml.Node)), strings.Count(text, "\n"); err != nil || lines > 50 {
 			t.Errorf("%s has %d lines: %v", file, lines, err)
 		}
 		golden(t, filepath.Join(os.Getenv("EXAMPLE"), "..", example, file), text)
@@ -85,13 +89,29 @@ func TestInitCIKeepsEditedFiles(t *testing.T) {
 	c := newCIClone(t)
 	c.sh("git symbolic-ref HEAD refs/heads/trunk; echo 'build: {script: make}' >.gitlab-ci.yml")
 	c.init("-out prod -ci=gitlab", 0, "add this to .gitlab-ci.yml")
-	c.sh("sed -i '/^workflow:/d; /auto_cancel/d' .gitlab/requeen-prod.yml") // as earlier releases wrote it
-	c.init("-out prod -ci=gitlab", 0, "on_new_commit: none")
 	c.init("-out prod -ci=github", 0)
 	c.sh(`sed -i s/=review/=merge/ .github/workflows/*
 		sed -i 's/^cluster.*/&\n  unlock_key = env("UNLOCK_KEY")/' prod/cluster.rq.hcl`)
 	c.init("-out prod -ci=github", 0, "No file has changed", "create the secret UNLOCK_KEY")
 	c.sh(`grep make .gitlab-ci.yml; grep =merge .github/workflows/*; grep '"trunk"' .github/workflows/*`)
+}
+
+func TestInitCIReplacesWorkflowsThatBranchesRun(t *testing.T) {
+	for flags, files := range map[string]struct{ old, replacement string }{
+		"github":           {".github/workflows/requeen-prod.yml", ".github/workflows/requeen-prod.yml"},
+		"github -ci-timer": {".github/workflows/requeen-prod.yml", ".systemd/requeen-prod.service"},
+		"gitlab":           {".gitlab/requeen-prod.yml", ".gitlab/requeen-prod.yml"},
+		"forgejo":          {".forgejo/workflows/requeen-prod.yml", ".systemd/requeen-prod-drift.service"},
+	} {
+		t.Run(flags, func(t *testing.T) {
+			c := newCIClone(t)
+			c.sh("mkdir -p " + filepath.Dir(files.old) +
+				"; echo 'OLD $CI_MERGE_REQUEST_IID: requeen -chdir=prod ci -approval=merge' >" + files.old)
+			c.init("-out prod -ci="+flags, 0, "replace all those keys", "REQUEEN_SSH_KEY")
+			c.sh("grep -e -approval=merge " + files.replacement + "; test -z \"$(grep -s OLD " + files.old + ")\"")
+			c.init("-out prod -ci="+strings.Fields(flags)[0], 0, "No file has changed")
+		})
+	}
 }
 
 func TestInitCICopiesOnlyTrustedHostKeys(t *testing.T) {
@@ -123,6 +143,7 @@ func TestInitCIPinsAnArchive(t *testing.T) {
 	c.init(flags+server.URL+"/missing", 1, "404")
 	c.init(flags+server.URL+"/ssh_config", 1, "not a .tar.gz archive")
 	c.init(flags+strings.Replace(server.URL, "//", "//user:password@", 1)+"/a.tgz", 1, "contains a login")
+	c.init("-out prod -ci=gitea -ci-archive "+server.URL+"/a.tgz", 1, "remove -ci-archive")
 	c.init("-out prod -ci=jenkins", 1, "gitea")
 	c.init("-out prod -ci=github -schedule hourly", 1, "remove -schedule")
 	c.init("-out new -ci=github -from local", 1, "-ci needs a repository")

@@ -1,31 +1,40 @@
-# Written by requeen init. Whoever can push a branch can use these secrets, and so reach the hosts.
+# Written by requeen init. Never check out a pull request's branch here: this job has the keys.
 name: requeen-staging
 on:
-  pull_request: { branches: ["main"] }
-  merge_group:
+  pull_request_target: { branches: ["main"] }
+  issue_comment: { types: [created] }
   push: { branches: ["main"] }
-  schedule: [{ cron: "43 5 * * *" }]
+  schedule: [{ cron: "13 * * * *" }, { cron: "43 5 * * *" }]
   workflow_dispatch:
     inputs:
       request: { type: string, description: "Flags to plan with, such as -restore=latest -only=application.shop" }
       digest: { type: string, description: "To apply the plan: the digest that the previous run printed" }
-permissions: { contents: read, pull-requests: write, statuses: write }
+permissions: { actions: read, contents: read, pull-requests: write, statuses: write }
 jobs:
-  requeen:
-    # A fork's pull request gets another runner and no secrets, and is only validated.
-    runs-on: ${{ github.event.pull_request.head.repo.id == github.event.pull_request.base.repo.id && 'swarm' || 'ubuntu-latest' }}
+  pass:
+    # Dependabot's events may get no secrets, so the schedule plans its pull requests.
+    if: >-
+      github.event.pull_request.user.login != 'dependabot[bot]' &&
+      (github.event_name != 'issue_comment' || startsWith(github.event.comment.body, '/requeen'))
+    runs-on: swarm
+    environment: requeen-staging
+    concurrency: requeen-staging
     timeout-minutes: 1440
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-        with: { persist-credentials: false, ref: "${{ github.event_name == 'pull_request' && github.ref || '' }}" }
+        with: { persist-credentials: false }
       - name: Install requeen
         run: |
           read -r sum url <requeen.pin
           curl -fsSL --create-dirs -o "$RUNNER_TEMP/requeen/archive" --url "$url"
           echo "$sum  $RUNNER_TEMP/requeen/archive" | sha256sum -c
           tar -xzf "$RUNNER_TEMP/requeen/archive" --strip-components=1 -C "$RUNNER_TEMP/requeen"
-      - run: exec "$RUNNER_TEMP/requeen/requeen" -chdir=staging ci -approval=review
+      - run: >-
+          exec "$RUNNER_TEMP/requeen/requeen" -chdir=staging ci -approval=review
+          -check-drift=${{ github.event.schedule == '43 5 * * *' }}
+          -manual=${{ github.event_name == 'workflow_dispatch' }}
         env:
+          REQUEEN_ENVIRONMENT: requeen-staging
           REQUEEN_CI_TOKEN: ${{ github.token }}
           REQUEEN_REQUEST: ${{ github.event.inputs.request }}
           REQUEEN_DIGEST: ${{ github.event.inputs.digest }}

@@ -1,6 +1,6 @@
-// Package pipeline implements requeen init -ci. It writes the workflow that runs requeen ci, the checksum of the
-// archive that jobs install, and the hosts' keys. It also lists what is left to set up. It contacts neither a forge nor
-// a host.
+// Package pipeline implements requeen init -ci. It writes the workflow or the timer that runs requeen ci, the checksum
+// of the archive that jobs install, and the hosts' keys. It also lists what is left to set up. It contacts neither a
+// forge nor a host.
 package pipeline
 
 import (
@@ -25,6 +25,8 @@ import (
 type Options struct {
 	// Forge is one of Forges.
 	Forge string
+	// Timer asks for a systemd timer instead of the forge's job. Gitea and Forgejo always get one.
+	Timer bool
 	// ConfigDir is the configuration's directory.
 	ConfigDir string
 	// ArchiveURL is the URL of the archive that jobs install. If it is "", the pinned archive stays. Without one, the
@@ -51,8 +53,6 @@ type Result struct {
 	WrittenPaths []string
 	// UserInstructions lists what the user has to do next.
 	UserInstructions []string
-	// HostAccessWarning says who can reach the hosts through CI. It is "" unless the workflow is new.
-	HostAccessWarning string
 }
 
 // pathNeedsNoQuoting reports whether a path needs no quotes in YAML or in a shell.
@@ -78,7 +78,16 @@ func Prepare(ctx context.Context, o Options) (*Setup, error) {
 			Detail: "Nothing was written.", Remedy: "use only letters, digits, dots, hyphens and underscores in its name",
 		}
 	}
-	s.workflow = workflow{Forge: o.Forge, Dir: dir, Branch: defaultBranch(ctx, s.gitRoot)}
+	s.workflow = workflow{Forge: o.Forge, Dir: dir, Branch: defaultBranch(ctx, s.gitRoot), Approval: "review"}
+	_, err = os.Stat(filepath.Join(s.gitRoot, s.workflow.servicePath()))
+	s.workflow.IsTimer = o.Timer || o.Forge == Gitea || o.Forge == Forgejo || err == nil
+	switch {
+	case s.workflow.IsTimer && o.ArchiveURL != "":
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "A timer installs no archive",
+			Detail: "It runs the requeen that is installed on its machine. Nothing was written.", Remedy: "remove -ci-archive"}
+	case s.workflow.IsTimer:
+		return s, nil
+	}
 	pinned, err := readFileOrEmpty(filepath.Join(s.gitRoot, archivePinFileName))
 	if err != nil {
 		return nil, err
@@ -97,12 +106,16 @@ func Prepare(ctx context.Context, o Options) (*Setup, error) {
 	return s, nil
 }
 
-// Write writes the CI files. It changes neither an existing workflow nor the host keys that are already committed.
+// Write writes the CI files. It changes neither the host keys that are already committed, nor an existing workflow unless
+// that is obsolete.
 func (s *Setup) Write(ctx context.Context, cfg *schema.Config) (Result, error) {
-	s.workflow.Secrets = requiredSecrets(cfg, s.options.Forge)
+	s.workflow.Secrets = requiredSecrets(cfg, s.workflow)
 	keysFile := filepath.Join(s.workflow.Dir, knownHostsFile)
 	keys, err := mergeUserTrustedHostKeys(ctx, sshTargets(cfg), filepath.Join(s.gitRoot, keysFile))
 	if err != nil {
+		return Result{}, err
+	}
+	if err := s.removeObsoleteJob(); err != nil {
 		return Result{}, err
 	}
 	err = errors.Join(s.createWorkflowOrAdviseEdits(), s.createOrAdviseGitLabInclude(), s.writeArchivePinFile(),
@@ -111,50 +124,59 @@ func (s *Setup) Write(ctx context.Context, cfg *schema.Config) (Result, error) {
 		return Result{}, err
 	}
 	s.addHostKeyInstructions(keys, keysFile)
-	isNew := slices.Contains(s.result.WrittenPaths, s.workflow.path())
-	if isNew {
-		s.addRunnerInstructions(cfg)
-		s.addForgeInstructionsAndWarning()
-	}
-	if len(s.result.WrittenPaths) > 0 {
-		s.addUserInstruction("commit the files to a branch, and open a pull request for %s: its comment shows the plan",
-			s.workflow.Branch)
+	if isNew := slices.Contains(s.result.WrittenPaths, s.workflow.files()[0].path); isNew {
+		s.addSetupInstructions(cfg)
+	} else if len(s.result.WrittenPaths) > 0 {
+		s.addUserInstruction("commit the files to a branch, and open a pull request for %s", s.workflow.Branch)
 	}
 	return s.result, nil
 }
 
-// createWorkflowOrAdviseEdits creates the workflow. If the file exists, it adds instructions for whatever the file lacks.
-func (s *Setup) createWorkflowOrAdviseEdits() error {
-	path := s.workflow.path()
+// removeObsoleteJob deletes the forge's job if a branch can use its secrets, or if the timer replaces it. The new
+// workflow keeps its -approval.
+func (s *Setup) removeObsoleteJob() error {
+	path := s.workflow.jobPath()
+	existing, err := readFileOrEmpty(filepath.Join(s.gitRoot, path))
+	if err != nil || !s.workflow.isObsoleteJob(existing) {
+		return err
+	}
+	if strings.Contains(existing, "-approval=merge") {
+		s.workflow.Approval = "merge"
+	}
+	s.addUserInstruction("the old %s is replaced, and git diff shows any edits that it had.\n"+
+		"Every branch may have read its secrets. Delete them and its runner, and replace all those keys", path)
+	return os.Remove(filepath.Join(s.gitRoot, path))
+}
+
+// createWorkflowOrAdviseEdits creates the workflow. If it exists, it adds instructions for whatever the workflow lacks.
+func (s *Setup) createWorkflowOrAdviseEdits() (err error) {
+	files := s.workflow.files()
+	path := files[0].path
 	existing, err := readFileOrEmpty(filepath.Join(s.gitRoot, path))
 	switch {
 	case err != nil:
-		return err
 	case existing == "":
-		return s.writeFileIfChanged(path, s.workflow.render())
+		for _, file := range files {
+			err = errors.Join(err, s.writeFileIfChanged(file.path, file.text))
+		}
 	case !strings.Contains(existing, " "+s.workflow.requeenArguments()):
 		s.addUserInstruction("%s exists, and does not run requeen ci. Delete it, then: %s", path, s.initCommand())
-	case s.options.Forge == GitLab: // GitLab passes all variables to every job, so no secret can be missing.
-		if !strings.Contains(existing, "auto_cancel") {
-			s.addUserInstruction("GitLab may cancel a merge job that waits for the runner. Add this line to %s:\n"+
-				"workflow: { auto_cancel: { on_new_commit: none } }", path)
-		}
-	default:
+	case s.options.Forge == GitHub && !s.workflow.IsTimer: // The others get all variables without naming them.
 		for _, secret := range s.workflow.Secrets {
 			if !strings.Contains(existing, secret.Name+":") {
-				s.addUserInstruction("create the secret %[1]s, and add it to env in %[2]s: %[1]s: ${{ secrets.%[1]s }}",
-					secret.Name, path)
+				s.addUserInstruction("create the secret %[1]s in the environment %[3]s, and add it to env in %[2]s: "+
+					"%[1]s: ${{ secrets.%[1]s }}", secret.Name, path, s.workflow.Name())
 			}
 		}
 	}
-	return nil
+	return err
 }
 
 // createOrAdviseGitLabInclude creates the .gitlab-ci.yml that includes the workflow. If that file exists, it may have other
 // jobs, so the user gets an instruction instead.
 func (s *Setup) createOrAdviseGitLabInclude() error {
 	const file = ".gitlab-ci.yml"
-	if s.options.Forge != GitLab {
+	if s.options.Forge != GitLab || s.workflow.IsTimer {
 		return nil
 	}
 	const pattern = ".gitlab/requeen*.yml"
@@ -164,13 +186,16 @@ func (s *Setup) createOrAdviseGitLabInclude() error {
 		return err
 	case existing == "":
 		return s.writeFileIfChanged(file, "include: "+pattern+"\n")
-	case !strings.Contains(existing, pattern) && !strings.Contains(existing, s.workflow.path()):
+	case !strings.Contains(existing, pattern) && !strings.Contains(existing, s.workflow.jobPath()):
 		s.addUserInstruction("add this to %s, whose stages must contain test: include: %s", file, pattern)
 	}
 	return nil
 }
 
 func (s *Setup) writeArchivePinFile() error {
+	if s.workflow.IsTimer {
+		return nil
+	}
 	if s.archivePinLine == "" {
 		s.addUserInstruction("this build of requeen is not a release, so jobs have no archive to install yet.\n"+
 			"Build one with make package, put it where the runner can read it, then: %s -ci-archive URL", s.initCommand())

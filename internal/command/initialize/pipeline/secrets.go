@@ -11,8 +11,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// secret is an environment variable of the CI job whose value the forge stores. Description describes that value for
-// the user.
+// secret is an environment variable of the CI job or the timer. Description describes its value for the user.
 type secret struct{ Name, Description string }
 
 // unlockKeyVariablePattern matches the name of the variable from which the configuration reads the swarm's unlock key.
@@ -34,7 +33,7 @@ func StorageEnvNames(url string) (usual, others []string) {
 }
 
 // requiredSecrets returns the secrets that a job needs to plan and apply the configuration, and to restore its backups.
-func requiredSecrets(cfg *schema.Config, forge string) (list []secret) {
+func requiredSecrets(cfg *schema.Config, w workflow) (list []secret) {
 	add := func(content string, names ...string) {
 		for _, name := range names {
 			if !slices.ContainsFunc(list, func(s secret) bool { return s.Name == name }) {
@@ -42,13 +41,26 @@ func requiredSecrets(cfg *schema.Config, forge string) (list []secret) {
 			}
 		}
 	}
-	if forge == GitLab {
-		add("an access token with the role Reporter and the scope api", "REQUEEN_CI_TOKEN")
+	inFile, identity := "", "the contents of "
+	if w.IsTimer {
+		inFile, identity = "the path of ", "the path of a copy of "
+		add(w.Forge, "REQUEEN_FORGE")
+		add("the server, such as https://git.example.com", "REQUEEN_FORGE_URL")
+		add("OWNER/NAME", "REQUEEN_FORGE_REPOSITORY")
 	}
-	add("a private SSH key, without a passphrase, that can log in to every host", "REQUEEN_SSH_KEY")
+	switch {
+	case w.Forge == GitLab:
+		add("an access token with the role Maintainer and the scope api", "REQUEEN_CI_TOKEN")
+	case w.Forge != GitHub:
+		add("the token of a bot that is an administrator of the repository,\n"+
+			"with the scopes write:repository, write:issue and read:user", "REQUEEN_CI_TOKEN")
+	case w.IsTimer:
+		add("a bot's token that reads the contents, and writes pull requests and commit statuses", "REQUEEN_CI_TOKEN")
+	}
+	add(inFile+"a private SSH key, without a passphrase, for every host", "REQUEEN_SSH_KEY")
 	for _, r := range cfg.Repositories {
 		if !r.Plaintext {
-			add("the contents of "+cmp.Or(r.Identity, "the identity file"), "REQUEEN_IDENTITY")
+			add(identity+cmp.Or(r.Identity, "the identity file"), "REQUEEN_IDENTITY")
 		}
 		usual, others := StorageEnvNames(r.URL)
 		others = slices.DeleteFunc(others, func(name string) bool { return os.Getenv(name) == "" })

@@ -2,8 +2,10 @@ package pipeline
 
 import (
 	"fmt"
+	"path"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/schema"
 )
@@ -30,19 +32,55 @@ func (s *Setup) addHostKeyInstructions(keys hostKeyMergeResult, file string) {
 	}
 }
 
-// addRunnerInstructions adds the instructions for setting up the runner, including the files and connections that the
-// configuration takes from this machine.
+// addSetupInstructions adds everything that a new workflow needs, in the order in which to do it.
+func (s *Setup) addSetupInstructions(cfg *schema.Config) {
+	w := s.workflow
+	s.addUserInstruction("if nobody else reviews your changes, write -approval=merge in %s",
+		words.List(lists.Filter(s.result.WrittenPaths, func(file string) bool {
+			return file == w.jobPath() || strings.HasSuffix(file, ".service")
+		})))
+	s.addUserInstruction("commit the files, and get them into %[1]s. Then protect %[1]s: allow no direct push,\n"+
+		"and require an approval that a new commit dismisses", w.Branch)
+	const needs = "It needs Linux 5.13 with Landlock, Git 2.38, ssh%s and restic, and must reach the hosts and the backups"
+	switch {
+	case w.IsTimer:
+		s.addUserInstruction("install requeen on the runner: a machine outside the swarm that runs no other CI job.\n"+
+			needs+".\nThere: sudo useradd --system --create-home requeen-ci", "")
+		s.addSecretsInstruction("write NAME=VALUE lines to /etc/requeen-ci/" + w.Name() + ".env there, readable only by root.\n" +
+			"The files with the keys must be readable only by requeen-ci:")
+		s.addUserInstruction("copy %[1]s/%[2]s* to /etc/systemd/system there, then:\n"+
+			"sudo systemctl enable --now %[2]s.timer %[2]s-drift.timer", unitsDirectory, w.Name())
+	case w.Forge == GitHub:
+		s.addUserInstruction("register a runner with the label swarm, outside the swarm. A branch's job can ask for it,\n"+
+			"so make it ephemeral, with a new machine for each job and no key on that machine.\n"+needs, ", curl")
+		s.addSecretsInstruction("create the environment " + w.Name() + ", and select " + w.Branch +
+			" as its only deployment branch.\nCreate these secrets in that environment, and not in the repository:")
+	default:
+		s.addUserInstruction("register a protected runner with the tag swarm, outside the swarm and for this project only.\n"+
+			needs, ", curl")
+		s.addSecretsInstruction("create these protected CI/CD variables. Give REQUEEN_SSH_KEY and REQUEEN_IDENTITY the type\n" +
+			"File and the visibility Visible. Mask the others, if they have at least 8 characters:")
+		s.addUserInstruction("allow pipeline variables only for Maintainers. Protected branches and tags get the secrets,\n"+
+			"so let only Maintainers create or change any other than %s", w.Branch)
+		s.addUserInstruction("create two pipeline schedules for %s: one every five minutes, which plans the merge requests,\n"+
+			"and a daily one with the variable REQUEEN_CHECK_DRIFT=true. Keep your other jobs out of both", w.Branch)
+	}
+	s.addRunnerInstructions(cfg)
+	status := path.Join("requeen", w.Dir)
+	s.addUserInstruction("open a pull request: its comment shows the plan. Branch rules can require the status %s", status)
+}
+
+func (s *Setup) addSecretsInstruction(text string) {
+	for _, secret := range s.workflow.Secrets {
+		const nameWidth = 24
+		description := strings.ReplaceAll(secret.Description, "\n", "\n   "+strings.Repeat(" ", nameWidth))
+		text += fmt.Sprintf("\n  %-*s %s", nameWidth, secret.Name, description)
+	}
+	s.addUserInstruction("%s", text)
+}
+
+// addRunnerInstructions adds instructions for the files and connections that the configuration takes from this machine.
 func (s *Setup) addRunnerInstructions(cfg *schema.Config) {
-	programs := "git, ssh, curl and restic"
-	if s.options.Forge == Gitea || s.options.Forge == Forgejo {
-		programs = "node, " + programs
-	}
-	label := "label"
-	if s.options.Forge == GitLab {
-		label = "tag"
-	}
-	s.addUserInstruction("register a runner for this repository only, outside the swarm, with the %s swarm.\n"+
-		"The runner needs %s, and must reach the hosts and the backups", label, programs)
 	for _, n := range cfg.Nodes {
 		if n.Connection.Local {
 			s.addUserInstruction("in a job, the local connection of node %s would connect to the runner itself.\n"+
@@ -65,38 +103,4 @@ func (s *Setup) addRunnerInstructions(cfg *schema.Config) {
 	for _, file := range cfg.Outside.Unneeded {
 		s.addUserInstruction("the configuration reads a key from %s. Do not commit that file: read the key with env()", file)
 	}
-}
-
-// addForgeInstructionsAndWarning adds the instructions for the forge's settings, and sets the warning about who can
-// reach the hosts.
-func (s *Setup) addForgeInstructionsAndWarning() {
-	secrets := "create these secrets in the repository's settings for Actions:"
-	forks := "A fork gets no secrets, but can edit the workflow to ask for the swarm's runner.\n"
-	cancellation := ""
-	switch s.options.Forge {
-	case GitHub:
-		forks += "Keep the repository private, and turn off workflows from forks."
-	case GitLab:
-		secrets = "create these CI/CD variables, not protected, since merge requests need them.\n" +
-			"Give REQUEEN_SSH_KEY and REQUEEN_IDENTITY the type File and the visibility Visible.\n" +
-			"Mask the others, except values of fewer than 8 characters, which GitLab can't mask:"
-		forks = "Never run a fork's pipeline in this project: it would get the variables and the runner."
-		s.addUserInstruction("create a daily pipeline schedule for %s, which checks for drift", s.workflow.Branch)
-		s.addUserInstruction(
-			"in the settings for CI/CD variables, allow pipeline variables for Maintainers: manual runs need them")
-		s.addUserInstruction(
-			"on GitLab.com's Free tier, which has no project access tokens, use a bot account's token as REQUEEN_CI_TOKEN")
-		s.addUserInstruction("give your existing jobs rules that keep them out of merge request, schedule and web pipelines")
-	default:
-		forks += "Keep the repository private, and never approve a fork's run unless you trust its author with the hosts."
-		cancellation = "\nA push to " + s.workflow.Branch + " cancels the job of the previous merge. " +
-			"Wait for that job before you merge again."
-	}
-	for _, secret := range s.workflow.Secrets {
-		secrets += fmt.Sprintf("\n  %-22s %s", secret.Name, secret.Description)
-	}
-	s.addUserInstruction("%s", secrets)
-	s.addUserInstruction("if nobody else reviews your changes, write -approval=merge in %s", s.workflow.path())
-	s.result.HostAccessWarning = "Whoever can push a branch can then reach the hosts as root and read the backups, without a review.\n" +
-		forks + cancellation
 }

@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"fmt"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -22,40 +23,32 @@ var Forges = []string{GitHub, GitLab, Gitea, Forgejo}
 // The templates are filled in with a strings.Replacer. With text/template, the linker would keep every method of the
 // program.
 var (
-	//go:embed actions.yml.tmpl
-	actionsTemplate string
+	//go:embed github.yml.tmpl
+	githubTemplate string
 	//go:embed gitlab.yml.tmpl
 	gitlabTemplate string
+	//go:embed service.tmpl
+	serviceTemplate string
+	//go:embed timer.tmpl
+	timerTemplate string
 )
 
-const (
-	// notForkExpression is the workflow expression that is false for a pull request from a fork. It is true for events
-	// without a pull request, because both sides are then null.
-	notForkExpression = "github.event.pull_request.head.repo.id == github.event.pull_request.base.repo.id"
-	// separateForkRunnerYAML selects another runner for forks. Gitea sends a job to a runner before it evaluates "if", so
-	// runs-on has to decide.
-	separateForkRunnerYAML = "    # A fork's pull request gets another runner and no secrets, and is only validated.\n" +
-		"    runs-on: ${{ " + notForkExpression + " && 'swarm' || '%s' }}"
-	skipForksRunnerYAML = "    if: " + notForkExpression + " # not for forks\n    runs-on: swarm"
+const unitsDirectory = ".systemd"
 
-	// currentTestMergeRefExpression makes the rerun of a pull request's job check out GitHub's current test merge. By default, a
-	// rerun gets the merge commit of the first run, whose plan would undo later merges. Other events keep their own
-	// commit.
-	currentTestMergeRefExpression = "${{ github.event_name == 'pull_request' && github.ref || '' }}"
-
-	gitLabManualJobRule = `    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "web"
-      when: manual # start only the job of the swarm that the request is for
-`
-)
-
-// workflow describes the CI job of one configuration.
+// workflow describes what starts requeen ci for one configuration: a forge's job, or a systemd timer.
 type workflow struct {
 	Forge string
 	// Dir is the configuration's directory, relative to the root of the Git repository.
 	Dir     string
 	Branch  string
 	Secrets []secret
+	IsTimer bool
+	// Approval is the value of requeen ci -approval.
+	Approval string
 }
+
+// generatedFile is a file that starts requeen ci. Its path is relative to the root of the Git repository.
+type generatedFile struct{ path, text string }
 
 // Name returns the name of the workflow, which differs for each configuration in a Git repository.
 func (w workflow) Name() string {
@@ -73,43 +66,63 @@ func (w workflow) requeenArguments() string {
 	return "-chdir=" + w.Dir + " ci"
 }
 
-// path returns the workflow's file, relative to the root of the Git repository.
-func (w workflow) path() string {
+// jobPath returns the file that defines the forge's job.
+func (w workflow) jobPath() string {
 	if w.Forge == GitLab {
 		return path.Join(".gitlab", w.Name()+".yml")
 	}
 	return path.Join("."+w.Forge, "workflows", w.Name()+".yml")
 }
 
-func (w workflow) render() string {
-	template := actionsTemplate
-	// Older runners lack the version of Node.js that v5 needs.
-	checkout := "actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2"
-	checkoutInputs := "{ persist-credentials: false }"
-	var mergeQueue, permissions, runner, manual, secrets string
-	switch w.Forge {
-	case GitHub:
-		checkout = "actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0"
-		checkoutInputs = `{ persist-credentials: false, ref: "` + currentTestMergeRefExpression + `" }`
-		mergeQueue = "  merge_group:\n"
-		permissions = "permissions: { contents: read, pull-requests: write, statuses: write }\n"
-		runner = fmt.Sprintf(separateForkRunnerYAML, "ubuntu-latest") + "\n    timeout-minutes: 1440"
-	case Gitea:
-		runner = fmt.Sprintf(separateForkRunnerYAML, "forks") // By default, every Gitea runner has the label ubuntu-latest.
-	case Forgejo:
-		runner = skipForksRunnerYAML
-	case GitLab:
-		template = gitlabTemplate
-		if w.Dir != "." {
-			manual = gitLabManualJobRule
-		}
+// servicePath returns the file of the service that the timer starts.
+func (w workflow) servicePath() string { return path.Join(unitsDirectory, w.Name()+".service") }
+
+// isObsoleteJob reports whether the text of jobPath runs requeen ci where a branch can use its secrets, or in addition to
+// the timer.
+func (w workflow) isObsoleteJob(text string) bool {
+	switch {
+	case !strings.Contains(text, " "+w.requeenArguments()):
+		return false
+	case w.IsTimer:
+		return true
+	case w.Forge == GitLab:
+		return strings.Contains(text, "CI_MERGE_REQUEST_")
 	}
+	return !strings.Contains(text, "REQUEEN_ENVIRONMENT")
+}
+
+func (w workflow) files() []generatedFile {
+	if w.IsTimer {
+		return slices.Concat(
+			w.units(w.Name(), "Apply merges and plan pull requests", "", "OnActiveSec=5s\nOnUnitInactiveSec=1min\nAccuracySec=5s"),
+			w.units(w.Name()+"-drift", "Check the swarm for drift", " -check-drift", "OnCalendar=05:43\nPersistent=true"))
+	}
+	if w.Forge == GitLab {
+		manual := ""
+		if w.Dir != "." {
+			manual = "      when: manual # start only the job of the swarm that the request is for\n"
+		}
+		return []generatedFile{{w.jobPath(), w.fill(gitlabTemplate, "@MANUAL@\n", manual)}}
+	}
+	secrets := ""
 	for _, s := range w.Secrets {
 		secrets += fmt.Sprintf("          %[1]s: ${{ secrets.%[1]s }}\n", s.Name)
 	}
-	return strings.NewReplacer(
-		"@NAME@", w.Name(), "@COMMAND@", w.requeenArguments(), "@BRANCH@", strconv.Quote(w.Branch), "@CHECKOUT@", checkout,
-		"@CHECKOUT_INPUTS@", checkoutInputs, "@MERGE_QUEUE@\n", mergeQueue,
-		"@RUNNER@", runner, "@PERMISSIONS@\n", permissions, "@MANUAL@\n", manual, "@SECRETS@\n", secrets,
-	).Replace(template)
+	return []generatedFile{{w.jobPath(), w.fill(githubTemplate, "@SECRETS@\n", secrets)}}
+}
+
+// units returns a service that runs requeen ci with more flags, and its timer.
+func (w workflow) units(name, description, flags, times string) []generatedFile {
+	values := []string{"@DESCRIPTION@", description + " (" + w.Name() + ")", "@FLAGS@", flags, "@TIMES@", times}
+	return []generatedFile{
+		{path.Join(unitsDirectory, name+".service"), w.fill(serviceTemplate, values...)},
+		{path.Join(unitsDirectory, name+".timer"), w.fill(timerTemplate, values...)},
+	}
+}
+
+// fill returns a template with the workflow's values, and with more pairs of placeholder and value.
+func (w workflow) fill(template string, more ...string) string {
+	common := []string{"@NAME@", w.Name(), "@DIR@", w.Dir, "@BRANCH@", strconv.Quote(w.Branch),
+		"@COMMAND@", w.requeenArguments() + " -approval=" + w.Approval}
+	return strings.NewReplacer(append(common, more...)...).Replace(template)
 }
