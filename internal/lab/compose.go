@@ -17,9 +17,9 @@ func RcloneProgram(ctx context.Context) (string, error) {
 	return filepath.Join(conda, "rclone", "bin", "rclone"), err
 }
 
-// GiteaPrograms returns the directory with gitea and act on this machine. It needs micromamba.
+// GiteaPrograms returns the directory with gitea on this machine. It needs micromamba.
 func GiteaPrograms(ctx context.Context) (string, error) {
-	conda, err := condaPrograms(ctx, map[string]string{"gitea": "gitea=1.25 act"})
+	conda, err := condaPrograms(ctx, map[string]string{"gitea": "gitea=1.25"})
 	return filepath.Join(conda, "gitea", "bin"), err
 }
 

@@ -9,11 +9,10 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/cookiejar"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,12 +21,13 @@ import (
 	"github.com/requeen/requeen/internal/lab"
 )
 
-// gitea is a real Gitea on loopback. The user author owns the repository, reviewer may write to it, and stranger
-// may only read it.
+// gitea is a real Gitea on loopback. The user author owns the repository, bot administers it, reviewer may write
+// to it, and stranger may only read it.
 type gitea struct {
 	t        *testing.T
-	programs string // the directory with gitea and act
+	programs string // the directory with gitea
 	dir, url string
+	token    string // of bot
 }
 
 const (
@@ -51,9 +51,6 @@ SQLITE_TIMEOUT = 60000
 [security]
 INSTALL_LOCK = true
 PASSWORD_HASH_ALGO = pbkdf2_v1
-[actions]
-DEFAULT_ACTIONS_URL = self
-ZOMBIE_TASK_TIMEOUT = 3h
 [cron.update_checker]
 ENABLED = false
 `
@@ -84,14 +81,19 @@ func startGitea(t *testing.T, dir string) *gitea {
 	t.Cleanup(func() { _, _ = server.Wait(), log.Close() }) // the end of the test's context kills the server
 	g.await("Gitea to start", func() error { return g.try("author", "GET", "/version", nil, nil) })
 	if isNew {
-		for _, user := range []string{"reviewer", "stranger"} {
+		for _, user := range []string{"bot", "reviewer", "stranger"} {
 			must(t, g.try("author", "POST", "/admin/users",
 				jsonFields{"username": user, "email": user + "@example.com", "password": giteaPassword, "must_change_password": false}, nil))
 		}
 		must(t, g.try("author", "POST", "/user/repos", jsonFields{"name": "swarm", "private": true, "default_branch": "main"}, nil))
 		g.api("author", "PUT", "/collaborators/reviewer", jsonFields{"permission": "write"}, nil)
 		g.api("author", "PUT", "/collaborators/stranger", jsonFields{"permission": "read"}, nil)
+		g.api("author", "PUT", "/collaborators/bot", jsonFields{"permission": "admin"}, nil)
 	}
+	var token struct{ SHA1 string }
+	must(t, g.try("bot", "POST", "/users/bot/tokens", jsonFields{"name": fmt.Sprint(time.Now().Unix()),
+		"scopes": []string{"write:repository", "write:issue", "read:user"}}, &token))
+	g.token = token.SHA1
 	return g
 }
 
@@ -135,16 +137,11 @@ func (g *gitea) api(user, method, path string, body jsonFields, reply any) {
 }
 
 func (g *gitea) try(user, method, path string, body jsonFields, reply any) error {
-	return g.send(method, g.as(user)+"/api/v1"+path, http.Header{}, body, reply)
-}
-
-func (g *gitea) send(method, address string, header http.Header, body jsonFields, reply any) error {
 	data, err := json.Marshal(body)
 	must(g.t, err)
-	request, err := http.NewRequestWithContext(g.t.Context(), method, address, bytes.NewReader(data))
+	request, err := http.NewRequestWithContext(g.t.Context(), method, g.as(user)+"/api/v1"+path, bytes.NewReader(data))
 	must(g.t, err)
-	request.Header = header
-	header.Set("Content-Type", "application/json")
+	request.Header.Set("Content-Type", "application/json")
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return err
@@ -160,27 +157,6 @@ func (g *gitea) send(method, address string, header http.Header, body jsonFields
 	return json.Unmarshal(data, reply)
 }
 
-// click posts a form of the repository's web pages as its owner, for what the API lacks.
-func (g *gitea) click(path string) {
-	g.t.Helper()
-	jar, err := cookiejar.New(nil)
-	must(g.t, err)
-	form := url.Values{"user_name": {"author"}, "password": {giteaPassword}}
-	for _, page := range []string{"/user/login", giteaRepository + path} {
-		response, err := (&http.Client{Jar: jar, Timeout: giteaTimeout}).PostForm(g.url+page, form)
-		must(g.t, err)
-		must(g.t, response.Body.Close())
-		if response.StatusCode != http.StatusOK {
-			g.t.Fatalf("POST %s: %s", page, response.Status)
-		}
-		for _, cookie := range jar.Cookies(response.Request.URL) {
-			if cookie.Name == "_csrf" {
-				form.Set("_csrf", cookie.Value)
-			}
-		}
-	}
-}
-
 func (g *gitea) git(dir string, args ...string) string {
 	g.t.Helper()
 	cmd := exec.CommandContext(g.t.Context(), "git", append([]string{"-c", "user.name=author", "-c", "user.email=author@example.com"}, args...)...)
@@ -188,8 +164,30 @@ func (g *gitea) git(dir string, args ...string) string {
 	return mustOutput(g.t, cmd)
 }
 
-func (g *gitea) setSecret(name, value string) {
-	g.api("author", "PUT", "/actions/secrets/"+name, jsonFields{"data": value}, nil)
+func (g *gitea) protectMain() {
+	g.api("author", "POST", "/branch_protections",
+		jsonFields{"rule_name": "main", "enable_push": false, "required_approvals": 1, "dismiss_stale_approvals": true}, nil)
+}
+
+func (g *gitea) say(user string, pull int, text string) {
+	g.api(user, "POST", fmt.Sprintf("/issues/%d/comments", pull), jsonFields{"body": text}, nil)
+}
+
+func (g *gitea) closePull(pull int) {
+	g.api("author", "PATCH", fmt.Sprintf("/pulls/%d", pull), jsonFields{"state": "closed"}, nil)
+}
+
+func (g *gitea) head(pull int) string {
+	var found struct{ Head struct{ SHA string } }
+	g.api("author", "GET", fmt.Sprintf("/pulls/%d", pull), nil, &found)
+	return found.Head.SHA
+}
+
+// status returns the combined status of a pull request's last commit.
+func (g *gitea) status(pull int) string {
+	var combined struct{ State string }
+	g.api("author", "GET", "/commits/"+g.head(pull)+"/status", nil, &combined)
+	return combined.State
 }
 
 func (g *gitea) openPull(user, head, title string) (number int) {
@@ -199,14 +197,17 @@ func (g *gitea) openPull(user, head, title string) (number int) {
 	return pull.Number
 }
 
-// comment returns the only comment of a pull request, and the time of its last change.
+// comment returns the bot's only comment on a pull request, and the time of its last change.
 func (g *gitea) comment(pull int) (string, time.Time) {
 	g.t.Helper()
-	var comments []struct {
+	type comment struct {
 		Body    string
+		User    struct{ Login string }
 		Updated time.Time `json:"updated_at"`
 	}
+	var comments []comment
 	g.api("author", "GET", fmt.Sprintf("/issues/%d/comments", pull), nil, &comments)
+	comments = slices.DeleteFunc(comments, func(c comment) bool { return c.User.Login != "bot" })
 	if len(comments) != 1 {
 		g.t.Fatalf("pull request %d has %d comments: %v", pull, len(comments), comments)
 	}
@@ -220,9 +221,11 @@ func (g *gitea) approve(pull int) {
 	g.api("reviewer", "POST", fmt.Sprintf("/pulls/%d/reviews", pull), jsonFields{"event": "APPROVED"}, nil)
 }
 
+// merge merges as the owner, who may do so without an approval.
 func (g *gitea) merge(pull int) {
 	g.t.Helper()
 	g.await("the pull request to be mergeable", func() error {
-		return g.try("author", "POST", fmt.Sprintf("/repos%s/pulls/%d/merge", giteaRepository, pull), jsonFields{"Do": "merge"}, nil)
+		return g.try("author", "POST", fmt.Sprintf("/repos%s/pulls/%d/merge", giteaRepository, pull),
+			jsonFields{"Do": "merge", "force_merge": true}, nil)
 	})
 }

@@ -5,7 +5,6 @@ package scenario
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -13,18 +12,21 @@ import (
 	"github.com/requeen/requeen/internal/lab"
 )
 
-// TestGitea follows docs/how-to/ci.md for a running swarm, with the workflow that init writes.
+// TestGitea follows docs/how-to/ci.md for a running swarm, and shows that a pull request gets no secret.
 func TestGitea(t *testing.T) {
-	runStages(t, teamLab{name: "gitea"}, []teamStage{
+	runStages(t, teamLab{name: "gitea", suite: "trixie"}, []teamStage{
 		{"deploy", (*team).deploysNotes},
 		{"init", (*team).adoptsSwarm},
-		{"first", (*team).mergesWorkflow},
+		{"first", (*team).makesFirstBackup},
 		{"worker", (*team).joinsWorker},
 		{"restore", (*team).restoresNote},
 		{"two", (*team).mergesTwoOpenPullRequests},
 		{"manual", (*team).appliesByHand},
-		{"fork", (*team).validatesFork},
-		{"checksum", (*team).refusesAnotherArchive},
+		{"upgrade", (*team).upgradesDocker},
+		{"fork", (*team).plansFork},
+		{"secrets", (*team).keepsSecretsFromPullRequests},
+		{"forged", (*team).refusesForgedComment},
+		{"outdated", (*team).refusesOutdatedPlan},
 	})
 }
 
@@ -66,10 +68,10 @@ func (m *team) adoptsSwarm() {
 	address := m.on("m1", "docker info -f '{{.Swarm.NodeAddr}}'")
 	must(m.t, os.MkdirAll(strings.TrimPrefix(m.bucket, "file://"), 0o700))
 	m.setsUpCI("-from=ssh://root@"+address, "-name=prod", "-repository="+m.bucket, "-new-identity="+m.identity())
-	must(m.t, os.Rename(m.identity(), m.identity()+".away")) // the runner lacks the file that the configuration names
+	must(m.t, os.Rename(m.identity(), m.identity()+".away")) // the timer lacks the file that the configuration names
 }
 
-func (m *team) mergesWorkflow() { m.merge("Review plans in CI", "") }
+func (m *team) makesFirstBackup() { m.merge("Make the first backup", "-backup") }
 
 func (m *team) joinsWorker() {
 	host, err := m.lab.AddNode(m.ctx, "worker")
@@ -85,26 +87,24 @@ func (m *team) setsOnWorker(attribute, value string) {
 
 func (m *team) restoresNote() {
 	m.inNotes("echo damaged >note")
-	job := m.merge("Restore the notes", "-restore=latest -only=volume.notes", "volume.notes")
+	m.merge("Restore the notes", "-restore=latest -only=volume.notes", "volume.notes")
 	m.hasNote("first")
 	m.inNotes("echo later >note")
-	job.again().succeeds("Nothing was changed")
+	m.pass().hasNothingToDo()
 	m.hasNote("later")
 }
 
-// mergesTwoOpenPullRequests plans both before either is merged. A rerun of the first job must not undo the second.
+// mergesTwoOpenPullRequests plans both before either is merged. One pass applies both, in order.
 func (m *team) mergesTwoOpenPullRequests() {
 	m.setsOnWorker("labels", `{ disk = "ssd" }`)
 	label := m.proposes("Label the worker", "", "ssd")
 	m.setsOnWorker("availability", `"drain"`)
 	drain := m.proposes("Drain the worker", "", "drain")
-	first := m.accepts(label).succeeds()
-	m.hasWorker("ready active map[disk:ssd]")
+	m.accepts(label)
 	m.accepts(drain).succeeds()
 	m.hasWorker("ready drain map[disk:ssd]")
-	first.again().succeeds("Nothing was changed")
-	m.hasWorker("ready drain map[disk:ssd]")
 	m.commentHas(label, "**Applied.**")
+	m.commentHas(drain, "**Applied.**")
 }
 
 // appliesByHand merges without an approval, and applies that change by a manual run.
@@ -120,39 +120,30 @@ func (m *team) appliesByHand() {
 	m.dailyJob().succeeds()
 }
 
-func (m *team) validatesFork() {
-	m.forge.api("stranger", "POST", "/forks", jsonFields{}, nil)
-	m.git("switch", "-q", "-C", "fork")
-	m.setsOnWorker("labels", "{}")
-	m.git("commit", "-qam", "Remove the label")
-	m.git("push", "-q", m.forge.as("stranger")+"/stranger/swarm", "fork")
-	head := m.git("rev-parse", "HEAD")
-	m.git("switch", "-q", "main")
-	m.forge.openPull("stranger", "stranger:fork", "Remove the label")
-	var list struct {
-		Runs []struct {
-			Number int `json:"run_number"`
-		} `json:"workflow_runs"`
-	}
-	m.eventually(giteaTimeout, "the fork's run", func() (bool, error) {
-		m.forge.api("author", "GET", "/actions/runs?head_sha="+head, nil, &list)
-		return len(list.Runs) > 0, nil
-	})
-	m.forge.click(fmt.Sprintf("/actions/runs/%d/approve", list.Runs[0].Number))
-	if m.runner.poll() != nil {
-		m.t.Fatal("the swarm's runner has got the job of a fork")
-	}
-	job := m.forge.newRunner("forks").next("pull_request")
-	for name := range job.Secrets {
-		if strings.HasPrefix(name, "REQUEEN_") {
-			m.t.Errorf("the fork's job has the secret %s", name)
+func (m *team) upgradesDocker() {
+	version, err := m.lab.StageEngine(m.ctx, "sid", func(line string) { m.t.Log(line) })
+	must(m.t, err)
+	m.rewrite(`cluster "prod" \{`,
+		fmt.Sprintf("cluster \"prod\" {\nmaintenance {\nengine_version = %q\ninstall = %q\n}", version, lab.InstallEngine))
+	m.merge("Upgrade Docker", "", version)
+	for _, node := range []string{"m1", "w1"} {
+		if have := m.on(node, "docker info -f '{{.ServerVersion}}'"); !strings.HasPrefix(have, version) {
+			m.t.Errorf("%s has Docker %s, want %s", node, have, version)
 		}
 	}
-	job.succeeds("valid")
+	m.hasNote("later")
 }
 
-func (m *team) refusesAnotherArchive() {
-	archive := filepath.Join(m.root, "requeen.tar.gz")
-	must(m.t, os.WriteFile(archive, []byte(m.read(archive)+"\x00"), 0o600)) // tar would still unpack it
-	m.manualJob("", "").fails("archive: FAILED")                            // the runner may drop what a failed step prints last
+func (m *team) plansFork() {
+	m.forge.api("stranger", "POST", "/forks", jsonFields{}, nil)
+	m.git("switch", "-q", "-C", "fork")
+	m.setsOnWorker("labels", `{ from = "fork" }`)
+	m.formats()
+	m.git("commit", "-qam", "Change the label")
+	m.git("push", "-q", m.forge.as("stranger")+"/stranger/swarm", "fork")
+	m.git("switch", "-q", "main")
+	pull := m.forge.openPull("stranger", "stranger:fork", "Change the label")
+	m.pass().succeeds()
+	m.commentHas(pull, "**Planned.**", "fork")
+	m.forge.closePull(pull)
 }

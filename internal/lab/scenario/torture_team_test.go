@@ -3,13 +3,13 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -21,20 +21,22 @@ import (
 	"github.com/requeen/requeen/internal/lab"
 )
 
-// team has a repository on Gitea, whose workflow changes the swarm prod. All that it knows is in
+// team has a repository on Gitea, whose timer changes the swarm prod. All that it knows is in
 // its files and on the hosts, so that a later run can continue.
 type team struct {
 	*swarm
-	setup  teamLab
-	forge  *gitea
-	runner *giteaRunner
-	bucket string // the URL of the repository for backups
-	root   string // holds the clone, the bucket and the identity
+	setup teamLab
+	forge *gitea
+	// changedSecrets replaces values of the timer's variables.
+	changedSecrets map[string]string
+	bucket         string // the URL of the repository for backups
+	root           string // holds the clone, the bucket and the identity
 }
 
 type teamLab struct {
 	name        string
-	hasSchedule bool // and a bucket for it; otherwise the backups are in a directory
+	suite       string // of the hosts, if not sid
+	hasSchedule bool   // and a bucket for it; otherwise the backups are in a directory
 }
 
 type teamStage struct {
@@ -48,11 +50,16 @@ var teamStages = []teamStage{
 	{"deploy", (*team).deploysStack},
 	{"add", (*team).addsWorker},
 	{"drift", (*team).seesDrift},
+	{"restore", (*team).restoresRows},
+	{"move", (*team).replacesWorkingHost},
+	{"dead", (*team).replacesDeadHost},
+	{"reboot", (*team).rebootsWorker},
+	{"same", (*team).recoversOnSameHosts},
 	{"lose", (*team).losesAllHosts},
 	{"recover", (*team).recoversAllHosts},
 }
 
-// TestTeam follows docs/how-to/ci.md. TestInterruptedJobs has its move, and the simulator its dead host.
+// TestTeam does the tasks of docs/how-to/ci.md, from an empty repository and empty hosts. TestGitea has the upgrade.
 func TestTeam(t *testing.T) { runStages(t, teamLab{name: "team", hasSchedule: true}, teamStages) }
 
 // runStages runs stages in a lab. With RQ_TEAM_STAGE it begins at that stage, and keeps the lab if it fails.
@@ -85,7 +92,7 @@ func newTeam(t *testing.T, setup teamLab, isNew, keepsFailedLab bool) *team {
 	}
 	if isNew {
 		down()
-		_, err := lab.Up(ctx, lab.Options{Name: name, Suite: "sid", Managers: 1, Install: true, CheapSSH: true}, quiet)
+		_, err := lab.Up(ctx, lab.Options{Name: name, Suite: cmp.Or(setup.suite, "sid"), Managers: 1, Install: true, CheapSSH: true}, quiet)
 		must(t, err)
 	}
 	l, err := lab.Open(name)
@@ -108,11 +115,8 @@ func newTeam(t *testing.T, setup teamLab, isNew, keepsFailedLab bool) *team {
 	m.env = append(m.env, "ALERT_URL="+m.serveAlerts(net.JoinHostPort(here, "9001")),
 		"RQ_IDENTITY_FILE="+m.identity(), "RQ_SSH_CONFIG="+l.SSHConfig())
 	m.forge = startGitea(t, forgeDir)
-	m.runner = m.forge.newRunner("swarm")
 	if isNew {
 		m.git("init", "-q", "-b", "main")
-		m.git("commit", "-q", "--allow-empty", "-m", "Begin")
-		m.git("push", "-q", m.remote(), "main")
 	}
 	return m
 }
@@ -141,27 +145,39 @@ func (m *team) serveAlerts(address string) string {
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) { m.t.Log("an alert has come") })}
 	go func() { _ = server.Serve(listener) }() // until it is closed
 	m.t.Cleanup(func() { must(m.t, server.Close()) })
-	return "generic+http://" + address + "/alerts"
+	return "generic+http://" + address + "/" + secretMarker
 }
 
-// setsUpCI runs init -ci for an archive of the program under test, and creates the secrets that it lists.
+// setsUpCI runs init -ci, and follows the steps that it prints.
 func (m *team) setsUpCI(flags ...string) {
-	archive := filepath.Join(m.root, "requeen.tar.gz")
-	mustOutput(m.t, exec.CommandContext(m.ctx, "tar", "-chf", archive, "-I", "gzip -1", "--transform=s,.*,release/requeen,", program))
-	out := m.does(append([]string{"init", "-out=prod", "-ci=gitea", "-ci-archive=file://" + archive}, flags...)...).stdout
+	out := m.does(append([]string{"init", "-out=prod", "-ci=gitea"}, flags...)...).stdout
+	names := "AWS_SECRET_ACCESS_KEY RQ_VAR_password" // The timer has these secrets even if nothing needs them.
 	for _, listed := range regexp.MustCompile(`(?m)^ {7}([A-Z_]+) `).FindAllStringSubmatch(out, -1) {
-		m.forge.setSecret(listed[1], m.secret(listed[1]))
+		names += " " + listed[1]
 	}
+	must(m.t, os.WriteFile(filepath.Join(m.root, "variables"), []byte(names), 0o600))
+	must(m.t, os.WriteFile(m.secret("REQUEEN_IDENTITY"), []byte(m.read(m.identity())), 0o600))
+	must(m.t, os.CopyFS(filepath.Join(m.root, "units"), os.DirFS(filepath.Join(m.dir, ".systemd"))))
+	m.formats()
+	m.git("add", "-A")
+	m.git("commit", "-q", "-m", "Review plans in CI")
+	m.git("push", "-q", m.remote(), "main")
+	m.forge.await("Gitea to list the branch", func() error {
+		return m.forge.try("author", "GET", "/repos"+giteaRepository+"/branches/main", nil, nil)
+	})
+	m.pass().fails("main is not protected")
+	m.forge.protectMain()
 }
 
+// secret returns the value of one of the timer's variables.
 func (m *team) secret(name string) string {
-	switch name {
-	case "REQUEEN_SSH_KEY":
-		return m.read(m.lab.Dir(), "ssh", "id_ed25519")
-	case "REQUEEN_IDENTITY":
-		return m.read(m.identity())
+	values := map[string]string{
+		"REQUEEN_FORGE": "gitea", "REQUEEN_FORGE_URL": m.forge.url, "REQUEEN_FORGE_REPOSITORY": giteaRepository[1:],
+		"REQUEEN_CI_TOKEN": m.forge.token, "REQUEEN_SSH_KEY": filepath.Join(m.lab.Dir(), "ssh", "id_ed25519"),
+		"REQUEEN_IDENTITY": filepath.Join(m.root, "timer-identity.txt"),
 	}
-	return strings.TrimPrefix(lists.Find(m.env, func(v string) bool { return strings.HasPrefix(v, name+"=") }), name+"=")
+	fromShell := strings.TrimPrefix(lists.Find(m.env, func(v string) bool { return strings.HasPrefix(v, name+"=") }), name+"=")
+	return cmp.Or(m.changedSecrets[name], values[name], fromShell, secretMarker)
 }
 
 func (m *team) read(path ...string) string {
@@ -224,62 +240,93 @@ func (m *team) destroy(nodes ...string) {
 // opens commits all edits and the keys of new hosts, with a request unless that is empty, and opens a pull request.
 // The clone stays on its branch.
 func (m *team) opens(title, request string) (pull int) {
-	branch := fmt.Sprint("change-", time.Now().UnixMilli())
-	m.git("switch", "-q", "-c", branch)
 	if request != "" {
 		must(m.t, os.MkdirAll(filepath.Join(m.dir, "prod", "requests"), 0o750))
-		m.write("requests/"+branch+".txt", request+"\n")
+		m.write(fmt.Sprintf("requests/%d.txt", time.Now().UnixMilli()), request+"\n")
 	}
-	m.write(branch+".md", title+"\n") // so that no pull request is empty
-	m.does("-chdir=prod", "fmt")
 	m.does("-chdir=prod", "init", "-ci=gitea")
+	return m.opensAsItIs(title)
+}
+
+// opensAsItIs is like opens, for files that need not be valid.
+func (m *team) opensAsItIs(title string) (pull int) {
+	branch := fmt.Sprint("change-", time.Now().UnixMilli())
+	m.git("switch", "-q", "-c", branch)
+	m.write(branch+".md", title+"\n") // so that no pull request is empty
+	m.formats()
 	m.git("add", "-A")
 	m.git("commit", "-q", "-m", title)
 	m.git("push", "-q", m.remote(), branch)
 	return m.forge.openPull("author", branch, title)
 }
 
+func (m *team) formats() { m.run("-chdir=prod", "fmt") }
+
+// awaitsHead waits until Gitea shows the clone's commit in a pull request.
+func (m *team) awaitsHead(pull int) {
+	m.eventually(giteaTimeout, "the pushed commit", func() (bool, error) {
+		return m.forge.head(pull) == m.git("rev-parse", "HEAD"), nil
+	})
+}
+
+func (m *team) allowsLivePlan(pull int) {
+	m.forge.say("author", pull, "/requeen plan "+m.forge.head(pull))
+}
+
+// plans has a pull request planned, live if its comment asks for that, and requires its status.
+func (m *team) plans(pull int, status string) {
+	m.t.Helper()
+	if m.pass().succeeds(); m.forge.status(pull) == "pending" {
+		m.commentHas(pull, "/requeen plan "+m.forge.head(pull))
+		m.allowsLivePlan(pull)
+		m.pass().succeeds("has allowed a live plan")
+	}
+	if have := m.forge.status(pull); have != status {
+		m.t.Fatalf("the status is %q, want %q", have, status)
+	}
+}
+
 // proposes has a pull request planned. Its comment must have the words.
 func (m *team) proposes(title, request string, words ...string) (pull int) {
 	m.t.Helper()
 	pull = m.opens(title, request)
-	m.runner.next("pull_request").succeeds()
+	m.plans(pull, "success")
 	m.commentHas(pull, append(words, "**Planned.**")...)
 	m.git("switch", "-q", "main")
 	return pull
 }
 
-// merges merges a pull request, and returns the job that this queues.
-func (m *team) merges(pull int) *giteaJob {
+// merges merges a pull request, and returns the next pass.
+func (m *team) merges(pull int) *ciPass {
 	m.forge.merge(pull)
 	m.git("pull", "-q", m.remote(), "main")
-	return m.runner.next("push")
+	return m.pass()
 }
 
 // accepts approves and merges a pull request.
-func (m *team) accepts(pull int) *giteaJob {
+func (m *team) accepts(pull int) *ciPass {
 	m.forge.approve(pull)
 	return m.merges(pull)
 }
 
-// merge takes a change from its pull request to the end of the job that applies it.
-func (m *team) merge(title, request string, words ...string) *giteaJob {
+// merge takes a change from its pull request to the end of the pass that applies it.
+func (m *team) merge(title, request string, words ...string) {
 	m.t.Helper()
 	pull := m.proposes(title, request, words...)
-	job := m.accepts(pull).succeeds()
+	m.accepts(pull).succeeds()
 	m.commentHas(pull, "**Applied.**")
 	if m.setup.hasSchedule {
 		m.awaitSchedule()
 	}
-	return job
 }
 
 // isRefused requires that a pull request's plan fails, with the words in its comment. The clone keeps the edits.
 func (m *team) isRefused(title, request string, words ...string) {
 	m.t.Helper()
 	pull := m.opens(title, request)
-	m.runner.next("pull_request").fails()
-	m.commentHas(pull, append(words, "failed.")...)
+	m.plans(pull, "failure")
+	m.commentHas(pull, words...)
+	m.forge.closePull(pull)
 	m.git("reset", "-q", "main")
 	m.git("clean", "-qfd", "prod/requests")
 }
@@ -287,24 +334,12 @@ func (m *team) isRefused(title, request string, words ...string) {
 func (m *team) commentHas(pull int, words ...string) {
 	m.t.Helper()
 	comment, _ := m.forge.comment(pull)
+	m.hasNoSecret("the comment", comment)
 	for _, word := range words {
 		if !hasText(comment, word) {
 			m.t.Errorf("the comment lacks %q:\n%s", word, comment)
 		}
 	}
-}
-
-func (m *team) manualJob(request, digest string) *giteaJob {
-	m.forge.api("author", "POST", "/actions/workflows/requeen-prod.yml/dispatches",
-		jsonFields{"ref": "main", "inputs": jsonFields{"request": request, "digest": digest}}, nil)
-	return m.runner.next("workflow_dispatch")
-}
-
-// dailyJob renames the event of a manual job, since Gitea can't start a schedule early.
-func (m *team) dailyJob() *giteaJob {
-	job := m.manualJob("", "")
-	job.Context.EventName = "schedule"
-	return job
 }
 
 // awaitSchedule requires the timer, and waits for the end of the run that follows its installation.
@@ -357,18 +392,16 @@ func (m *team) hasRows(node string, count int) {
 
 func (m *team) getsHosts() {
 	m.copiesExample()
-	m.getsHostsFor("m1", "m2", "m3", "web1", "db1")
-}
-
-func (m *team) getsHostsFor(nodes ...string) {
+	m.rewrite(`, "m2", "m3"`, "")
+	m.undeclare("web1")
 	must(m.t, m.lab.Break(m.ctx, "m1", lab.Destroy, lab.BreakOptions{})) // the lab's own swarm
 	m.write("addresses.json", "{}")
-	m.provision(nodes...)
+	m.provision("m1", "db1")
 	m.setsUpCI()
 }
 
 func (m *team) createsSwarm() {
-	m.isRefused("Declare the swarm", "", "-create")
+	m.pass().fails("-create")
 	m.merge("Declare the swarm", "-create")
 	m.isSettled()
 }
@@ -402,10 +435,9 @@ func (m *team) deploysStack() {
 func (m *team) addsWorker() {
 	m.provision("web2")
 	m.declare("web2", "")
-	const secret = "AWS_SECRET_ACCESS_KEY"
-	m.forge.setSecret(secret, "of another bucket")
+	m.changedSecrets = map[string]string{"AWS_SECRET_ACCESS_KEY": "of another bucket"}
 	m.isRefused("Add web2", "", "RQ210")
-	m.forge.setSecret(secret, m.secret(secret))
+	m.changedSecrets = nil
 	m.merge("Add web2", "", `+ node "web2" joins`)
 	m.isSettled()
 }
@@ -417,10 +449,60 @@ func (m *team) seesDrift() {
 	m.merge("Undo what was done by hand", "# Applies the configuration as it is.")
 }
 
-var teamNodesAtLast = []string{"m1", "m2", "m3", "web1", "web2", "db1"}
+func (m *team) restoresRows() {
+	m.sql("db1", "delete from a")
+	m.merge("Bring the rows back", "-restore=latest -only=volume.shop_data", "shop_db")
+	m.hasRows("db1", 1000)
+}
+
+const databaseNodeLines = "  labels = { db = \"true\" }\n"
+
+func (m *team) replacesWorkingHost() {
+	m.provision("db2")
+	m.declare("db2", databaseNodeLines+"  replaces = [\"db1\"]\n")
+	m.writesRows("db1", 2000)
+	m.merge("Move the database to db2", "-cut-over", "shop_db")
+	m.hasRows("db2", 2000)
+	m.undeclare("db1")
+	m.declare("db2", databaseNodeLines)
+	m.merge("Remove db1", "")
+	m.destroy("db1")
+}
+
+func (m *team) replacesDeadHost() {
+	m.writesRows("db2", 3000)
+	m.backsUp()
+	dead := m.host("db2")
+	m.destroy("db2")
+	m.eventually(3*time.Minute, "the swarm to miss db2", func() (bool, error) {
+		return m.on(m.host("m1"), "docker node inspect -f '{{.Status.State}}' "+dead) == "down", nil
+	})
+	m.provision("db3")
+	m.undeclare("db2")
+	m.declare("db3", databaseNodeLines+"  replaces = [\"db2\"]\n")
+	m.merge("Replace db2", "", "shop_db")
+	m.hasRows("db3", 3000)
+}
+
+func (m *team) rebootsWorker() {
+	startedAt := func() string { return m.on(m.host("web2"), "systemctl show -p UserspaceTimestampMonotonic") }
+	before := startedAt()
+	if m.merge("Reboot web2", "-reboot -target=web2"); startedAt() == before {
+		m.t.Error("web2 has not rebooted")
+	}
+}
+
+func (m *team) recoversOnSameHosts() {
+	m.on(m.host("m1"), "systemctl stop docker.service docker.socket")
+	m.merge("Recover the swarm", "# Applies the configuration as it is.", "start")
+	m.hasRows("db3", 3000)
+	m.isSettled()
+}
+
+var teamNodesAtLast = []string{"m1", "web2", "db3"}
 
 func (m *team) losesAllHosts() {
-	m.writesRows("db1", 4000)
+	m.writesRows("db3", 4000)
 	m.backsUp()
 	m.destroy(teamNodesAtLast...)
 }
@@ -429,7 +511,7 @@ func (m *team) recoversAllHosts() {
 	m.provision(teamNodesAtLast...)
 	m.isRefused("Use new hosts", "-create", "RQ232")
 	m.merge("Use new hosts", "", "**Recovery:**")
-	m.hasRows("db1", 4000)
+	m.hasRows("db3", 4000)
 	m.isSettled()
 	m.backsUp()
 	m.dailyJob().succeeds()
