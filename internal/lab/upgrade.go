@@ -33,7 +33,7 @@ var engineFiles = []string{
 
 var engineVersionPattern = regexp.MustCompile(`\d+\.\d+\.\d+`)
 
-// StageEngine copies the engine of trixie or sid to the disk of every node in the swarm, for InstallEngine. It returns
+// StageEngine copies the engine of trixie or sid to the disk of every intact node, for InstallEngine. It returns
 // the engine's version without Debian's suffix.
 func (l *Lab) StageEngine(ctx context.Context, suite string, progress Progress) (version string, err error) {
 	st, err := loadState(l.dir)
@@ -51,7 +51,10 @@ func (l *Lab) StageEngine(ctx context.Context, suite string, progress Progress) 
 	if version = engineVersionPattern.FindString(banner); version == "" {
 		return "", fmt.Errorf("the engine of %s prints no version: %q", suite, banner)
 	}
-	for _, n := range st.swarmNodes() {
+	for _, n := range st.Nodes {
+		if n.Broken != "" {
+			continue
+		}
 		if err := st.stageEngine(ctx, n.Name, root, version); err != nil {
 			return "", fmt.Errorf("copying Docker %s to node %s: %w", version, n.Name, err)
 		}

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -54,7 +55,7 @@ func (p *ciPass) start() {
 		}
 		args := strings.Fields(os.Expand(line[1], m.secret))
 		if args[0] == "requeen" {
-			args[0], args = program, append(args, p.flags...)
+			args = slices.Concat([]string{program}, args[1:], p.flags)
 		}
 		cmd = exec.CommandContext(t.Context(), args[0], args[1:]...)
 		cmd.Dir, cmd.Env = stateDir, environ

@@ -74,7 +74,7 @@ func observationFileInfo(ws *workspace.Workspace) view.Observation {
 
 // printObservationFileInfo prints the name and the age of the observation file, if the plan is made from one.
 func printObservationFileInfo(ws *workspace.Workspace) {
-	if ws.ObservationFromFile() != nil {
+	if ws.ObservationFilePath != "" {
 		ws.ScreenOf(ws.Out).Observation(observationFileInfo(ws))
 	}
 }
