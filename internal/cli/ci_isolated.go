@@ -77,6 +77,8 @@ func planInChildProcess(job ci.IsolatedJob) (planned ci.IsolatedResult) {
 		saved, err := a.operations.PlanForReview(ctx, opts, "")
 		if needsLive := new(workspace.NeedsLivePlanError); errors.As(err, &needsLive) {
 			planned.NeedsLivePlan = needsLive.Reasons
+			a.PrintfWrappedUnlessJSON("%s\n", strings.Join(needsLive.Reasons, " "))
+			return nil
 		}
 		if saved != nil {
 			planned.Plan = c.describePlan(a, job.Request, saved)

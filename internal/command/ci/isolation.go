@@ -63,7 +63,7 @@ func (j IsolatedJob) Run(ctx context.Context) (IsolatedResult, error) {
 	case err != nil:
 		return IsolatedResult{}, newDiagnostic("This machine can't isolate the plan of a pull request",
 			words.Sentence(err.Error())+" No pull request is planned without isolation.",
-			"run requeen ci on Linux 5.13 or newer, with the security module Landlock enabled")
+			"run requeen ci on Linux 5.13 or newer, with Landlock enabled. A container must allow its system calls")
 	}
 	result, err := decodeIsolatedResult(output, j.Observation.ObservedAt)
 	if err != nil {
