@@ -184,7 +184,7 @@ func listTree(ctx context.Context, gitDir, treeish string) ([]treeEntry, error) 
 	var entries []treeEntry
 	for line := range strings.SplitSeq(string(listing.data), "\x00") {
 		description, name, _ := strings.Cut(line, "\t")
-		if !strings.Contains(description, " blob ") {
+		if !slices.Contains(strings.Fields(description), "blob") {
 			continue
 		}
 		e := treeEntry{path: name}
