@@ -38,7 +38,8 @@ repository "r" {
 	if cfg == nil {
 		t.Fatal(ds)
 	}
-	want := Outside{Environment: []string{"RQ_VAR_dc", "SIGN_KEY"}, Files: []string{"more/note"}, Unneeded: []string{"key"}}
+	want := Outside{PublicEnvironment: []string{"RQ_VAR_dc"},
+		Environment: []string{"RQ_VAR_dc", "SIGN_KEY"}, Files: []string{"more/note"}, Unneeded: []string{"key"}}
 	if !reflect.DeepEqual(cfg.Outside, want) {
 		t.Errorf("outside are %+v, want %+v", cfg.Outside, want)
 	}
