@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/command/ci"
 	"github.com/requeen/requeen/schema"
 )
@@ -94,6 +95,24 @@ func TestIsolatedPlanReadsNoLinkedFileOutside(t *testing.T) {
 	}
 	got, err := job.Run(t.Context())
 	if err != nil || !got.Result.Failed || !strings.Contains(got.Result.Output, "permission denied") {
+		t.Errorf("got %+v and error %v", got, err)
+	}
+}
+
+func TestIsolatedPlanCountsOnTheIdentityOfThePass(t *testing.T) {
+	job := newIsolatedJob(t, "")
+	job.Observation.RepositoriesWithIdentity = []string{"local"}
+	file := filepath.Join(job.Root, "cluster.rq.hcl")
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	edited := strings.Replace(string(text), `"/root/identity.txt"`, `env("IDENTITY")`, 1)
+	if err := os.WriteFile(file, []byte(edited), 0o600); err != nil || edited == string(text) {
+		t.Fatalf("the identity was not replaced: %v", err)
+	}
+	got, err := job.Run(t.Context())
+	if err != nil || got.Plan == nil || strings.Contains(got.Result.Output, diag.NeverOpened) {
 		t.Errorf("got %+v and error %v", got, err)
 	}
 }

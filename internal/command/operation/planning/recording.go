@@ -38,6 +38,11 @@ func (p *Planner) newRecording(st *state.State) (*workspace.Recording, error) {
 	r := &workspace.Recording{StateFile: file, ObservedAt: st.ObservedAt.UTC(),
 		Environ:      schema.WithoutSecrets(ws.Environ(), ws.Config()),
 		HasUnlockKey: ws.Config().Cluster.UnlockKey.Known()}
+	for _, repository := range ws.Config().Repositories {
+		if repository.Identity != "" {
+			r.RepositoriesWithIdentity = append(r.RepositoriesWithIdentity, repository.Name)
+		}
+	}
 	r.HelperSystems, r.HelperLacks = FindHelperProgramsForHostSystems(st)
 	return r, err
 }

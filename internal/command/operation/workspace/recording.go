@@ -1,6 +1,7 @@
 package workspace
 
 import (
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/state/statefile"
@@ -19,6 +20,8 @@ type Recording struct {
 	Environ []string
 	// HasUnlockKey reports whether the machine that will apply the plan has the declared unlock key.
 	HasUnlockKey bool
+	// RepositoriesWithIdentity names the repositories for which that machine has an identity.
+	RepositoriesWithIdentity []string
 	// HelperSystems and HelperLacks say for which of the hosts' systems that machine has a helper program.
 	HelperSystems []string
 	HelperLacks   map[string]plan.HelperLack
@@ -43,6 +46,12 @@ func (w *Workspace) openRecording() error {
 	}
 	if key := &w.config.Cluster.UnlockKey; w.Recording.HasUnlockKey && key.Set() && !key.Known() {
 		*key = schema.NewSecret(schema.WithheldValue) // A plan only asks whether the key is known.
+	}
+	for i := range w.config.Repositories {
+		r := &w.config.Repositories[i]
+		if r.Identity == "" && slices.Contains(w.Recording.RepositoriesWithIdentity, r.Name) {
+			r.Identity, r.IsIdentityUnset = schema.WithheldValue, false
+		}
 	}
 	w.observationFromFile, err = observe.Declared(w.config, file.Observed())
 	return err
