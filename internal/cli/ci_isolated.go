@@ -33,7 +33,7 @@ func (c *ciCluster) Observe(ctx context.Context) (observed *ci.Observation, resu
 func (c *ciCluster) PlanIsolated(ctx context.Context, job ci.IsolatedJob) (ci.IsolatedResult, error) {
 	job.MergeCountsAsApproval = c.mergeApproves
 	planned, err := job.Run(ctx)
-	if err != nil || planned.Plan == nil || planned.Plan.Lifetime == 0 || len(planned.RestoredBackups) == 0 {
+	if err != nil || job.SkipsPins || planned.Plan == nil || planned.Plan.Lifetime == 0 || len(planned.RestoredBackups) == 0 {
 		return planned, err
 	}
 	pinned := c.runAndCaptureOutput(c.parent.Out, func(a *app) error {

@@ -33,15 +33,15 @@ branch's configuration gets the keys. Run it in a job of that branch, or from a 
 To pass flags such as -restore, add them to the pull request in a file requests/NAME.txt.
 These comments on a pull request instruct the next pass:
 
-  /requeen retry        plan again, or try the newest merge again
-  /requeen plan COMMIT  from a maintainer: plan this commit with access to the hosts
+  /requeen retry              plan again, or try the newest merge again
+  /requeen plan [DIR] COMMIT  from a maintainer: plan this commit with access to the hosts
 
 The pass needs a Git clone, the file known_hosts beside the configuration, and these secrets:
 
   REQUEEN_SSH_KEY   the private key for the hosts
   REQUEEN_IDENTITY  the key that decrypts backups
   REQUEEN_CI_TOKEN  reads the repository and its roles, and writes comments and commit
-                    statuses. GitLab needs a Developer, and Gitea an administrator
+                    statuses. GitLab needs a Maintainer, and Gitea an administrator
 
 A job on GitHub names its environment in REQUEEN_ENVIRONMENT. A timer sets REQUEEN_FORGE,
 REQUEEN_FORGE_URL and REQUEEN_FORGE_REPOSITORY.`,

@@ -137,6 +137,8 @@ func (c *Clone) TestMerge(ctx context.Context, base, head string) (string, error
 
 // Unpack implements Commits.
 func (c *Clone) Unpack(ctx context.Context, tree, configDir, root string) error {
+	ctx, cancel := context.WithTimeout(ctx, gitTimeout)
+	defer cancel()
 	return isolated.Unpack(ctx, c.gitDir, tree, configDir, root)
 }
 

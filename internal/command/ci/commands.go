@@ -7,12 +7,17 @@ import (
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-// The comments with which users instruct a pass. A command is the whole text of its comment.
-const (
-	retryCommand = "/requeen retry"
-	// livePlanCommand is followed by the full hash of a commit, since a short one can be forged.
-	livePlanCommand = "/requeen plan "
-)
+// retryCommand is a comment with which users instruct a pass. A command is the whole text of its comment.
+const retryCommand = "/requeen retry"
+
+// livePlanCommand returns the comment that allows a live plan. It names the directory, whose keys the commit gets, and the
+// full hash, since a short one can be forged.
+func (r *Runner) livePlanCommand(pull forge.PullRequest) string {
+	if r.ConfigDir == "." {
+		return "/requeen plan " + pull.HeadCommit
+	}
+	return "/requeen plan " + r.ConfigDir + " " + pull.HeadCommit
+}
 
 // commands summarises the valid commands on a pull request.
 type commands struct {
@@ -23,12 +28,12 @@ type commands struct {
 }
 
 // findCommands returns the valid commands among the comments that were read with c. An edited comment is none, because
-// on GitHub and Gitea every writer can edit a maintainer's comment.
+// on GitHub and Gitea every writer can edit a maintainer's comment, or one of the passes.
 func (r *Runner) findCommands(ctx context.Context, pull forge.PullRequest, c *comment) (found commands, err error) {
 	for _, other := range c.thread {
 		text := strings.Join(strings.Fields(other.Body), " ")
-		allowsLivePlan := text == livePlanCommand+pull.HeadCommit
-		if other.MayBeEdited || (text != retryCommand && !allowsLivePlan) {
+		allowsLivePlan := text == r.livePlanCommand(pull)
+		if other.MayBeEdited || other.IsKnownToBeByCIAccount || (text != retryCommand && !allowsLivePlan) {
 			continue
 		}
 		role, err := r.roleOf(ctx, other.Author)
@@ -36,7 +41,13 @@ func (r *Runner) findCommands(ctx context.Context, pull forge.PullRequest, c *co
 		case err != nil:
 			return found, err
 		case allowsLivePlan && role == forge.Maintainer:
-			found = commands{lastID: other.ID, livePlanAllowedBy: other.Author}
+			isAuthentic, err := r.Forge.IsWrittenByAuthor(ctx, other)
+			if err != nil {
+				return found, err
+			}
+			if isAuthentic {
+				found = commands{lastID: other.ID, livePlanAllowedBy: other.Author}
+			}
 		case !allowsLivePlan && role >= forge.Writer:
 			found.lastID = other.ID
 		}

@@ -67,8 +67,10 @@ type pendingMerge struct {
 	comment *comment
 }
 
-// findPendingMerges returns the merges after the newest one that has a result, oldest first.
+// findPendingMerges returns the merges after the newest one that has a result, oldest first. A result without a
+// valid signature may be forged, or be from before a change of the keys. So it hides no older merge with a signed plan.
 func (r *Runner) findPendingMerges(ctx context.Context) (pending []pendingMerge, err error) {
+	isBeforeUnsignedResult := false
 	for i, pull := range r.merges {
 		c, err := r.findLatestJobComment(ctx, pull.Number)
 		if err != nil {
@@ -81,8 +83,12 @@ func (r *Runner) findPendingMerges(ctx context.Context) (pending []pendingMerge,
 		status := c.statusIgnoringSignature()
 		// The retry of an older merge would undo the later ones.
 		isRetried := i == 0 && asked.lastID > c.LastCommandID && !status.hasSucceeded()
-		if status.hasMergeResult() && !isRetried {
+		if c.Status.hasMergeResult() && !isRetried {
 			break
+		}
+		if c.Status == "" && !isRetried && (isBeforeUnsignedResult || r.hasUnsignedResult(c)) {
+			isBeforeUnsignedResult = true
+			continue
 		}
 		c.LastCommandID = asked.lastID
 		pending = slices.Insert(pending, 0, pendingMerge{pull: pull, comment: c})
@@ -91,4 +97,16 @@ func (r *Runner) findPendingMerges(ctx context.Context) (pending []pendingMerge,
 		}
 	}
 	return pending, nil
+}
+
+// hasUnsignedResult reports whether the comment of the passes shows a result. If there is none, that of any account counts,
+// since a new token may have another one.
+func (r *Runner) hasUnsignedResult(c *comment) bool {
+	if c.id != 0 {
+		return c.unverifiedStatus.hasMergeResult()
+	}
+	return slices.ContainsFunc(c.thread, func(found forge.Comment) bool {
+		other := r.parseComment(c.pullNumber, found)
+		return other != nil && other.unverifiedStatus.hasMergeResult()
+	})
 }

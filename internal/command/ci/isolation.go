@@ -33,6 +33,8 @@ type IsolatedJob struct {
 	Reviewed        review.Effects
 	// MergeCountsAsApproval selects the instructions at the end of the plan.
 	MergeCountsAsApproval bool
+	// SkipsPins is set for an author without write access, who must not keep backups from being pruned.
+	SkipsPins bool
 }
 
 // IsolatedResult is the result of validating and planning a pull request.

@@ -14,7 +14,6 @@ import (
 // applyPendingMerges applies or refuses the pending merges, in order. If the newest commit is a direct push that no
 // pass has checked, it checks that instead.
 func (r *Runner) applyPendingMerges(ctx context.Context) error {
-	checkedNote := "requeen ci has checked this push for " + r.ConfigDir
 	for attempt := 1; ; attempt++ {
 		isMerge, err := r.isHeadAMerge(ctx)
 		if err != nil {
@@ -24,7 +23,7 @@ func (r *Runner) applyPendingMerges(ctx context.Context) error {
 			return r.forEachPendingMerge(ctx, r.planAndApplyOrRefuseMerge)
 		}
 		notes, err := r.Forge.CommitNotes(ctx, r.branch.HeadCommit)
-		if err != nil || slices.Contains(notes, checkedNote) || r.IsManual { // A manual run plans that commit itself.
+		if err != nil || slices.Contains(notes, r.checkedNote()) || r.IsManual { // A manual run plans that commit itself.
 			return err
 		}
 		if attempt == maxMergeLookups {
@@ -40,7 +39,26 @@ func (r *Runner) applyPendingMerges(ctx context.Context) error {
 		return superseded
 	}
 	failure := r.logError(r.checkDirectPushNeedsNoApproval(ctx))
-	return cmp.Or(r.Forge.AddCommitNote(ctx, r.branch.HeadCommit, checkedNote), superseded, failure)
+	return cmp.Or(r.setStatusOfDefaultBranch(ctx, r.branch.HeadCommit, failure),
+		r.Forge.AddCommitNote(ctx, r.branch.HeadCommit, r.checkedNote()), superseded, failure)
+}
+
+// checkedNote returns the note on a direct push that a pass has checked. It is signed, since others can write notes too.
+func (r *Runner) checkedNote() string {
+	return fmt.Sprintf("requeen ci has checked this push: %.32s", r.commentSignature(0, 0, "", r.branch.HeadCommit))
+}
+
+// setStatusOfDefaultBranch shows a result on its commit, because another event than that commit's may have started the pass.
+func (r *Runner) setStatusOfDefaultBranch(ctx context.Context, commit string, failure error) error {
+	status := forge.Status{Name: r.statusName(), State: forge.Success, Description: "requeen ci has succeeded."}
+	if failure != nil {
+		status.State, status.Description = forge.Failure, "requeen ci has failed. See the pull request or the log."
+	}
+	err := r.Forge.SetStatus(ctx, forge.CommitOn(r.branch.Name, commit), status)
+	if forge.IsForbidden(err) { // GitLab allows it only to those who may change the branch.
+		return nil
+	}
+	return err
 }
 
 // forEachPendingMerge calls conclude for each pending merge, oldest first. To keep that order, it stops at an error
@@ -53,6 +71,9 @@ func (r *Runner) forEachPendingMerge(ctx context.Context, conclude func(context.
 			return err
 		}
 		failure = cmp.Or(failure, err)
+		if m.comment.id != 0 && ctx.Err() == nil && slices.Contains(r.history, m.pull.MergeCommit) {
+			failure = cmp.Or(failure, r.setStatusOfDefaultBranch(ctx, m.pull.MergeCommit, err))
+		}
 	}
 	return failure
 }

@@ -18,7 +18,7 @@ func (w *team) wantIdlePass() {
 	w.t.Helper()
 	w.trusted, w.plans, w.observations = nil, 0, 0
 	w.Intercept = func(_ http.ResponseWriter, r *http.Request) bool {
-		if r.Method != http.MethodGet {
+		if r.Method != http.MethodGet && r.URL.Path != "/api/graphql" {
 			w.t.Errorf("the pass has sent %s %s", r.Method, r.URL)
 		}
 		return false
@@ -140,18 +140,24 @@ func TestOnlyAMaintainerAllowsALivePlanOfOneCommit(t *testing.T) {
 		w.changes, w.needsLivePlan = []string{"join w2"}, "w2 is new."
 		p := w.Open("prod/cluster.rq.hcl")
 		w.plan(p, forge.Pending)
-		command := livePlanCommand + p.Head
+		command := "/requeen plan prod " + p.Head
 		w.wantComment(p, "**Not planned.**", "w2 is new.", command)
 		for _, user := range []apitest.User{apitest.Outsider, apitest.Reader, apitest.Author, apitest.Writer} {
 			w.AddComment(p, user, command)
 		}
 		w.Edit(w.AddComment(p, apitest.Maintainer, "Thanks."), command)
-		w.AddComment(p, apitest.Maintainer, "Nobody should write "+command)
-		w.AddComment(p, apitest.Maintainer, command[:len(command)-1])
+		if w.Kind != forge.GitLab { // A writer edits the comment in the second of its creation.
+			edited := w.AddComment(p, apitest.Maintainer, command)
+			edited.IsEdited, edited.LikedBy = true, []apitest.User{apitest.Author}
+		}
+		w.AllowLivePlan(p, "Nobody should write "+command)
+		w.AllowLivePlan(p, command[:len(command)-1])
+		w.AllowLivePlan(p, "/requeen plan staging "+p.Head)
+		w.AddComment(p, apitest.Bot, command).LikedBy = []apitest.User{apitest.Bot}
 		w.AddComment(p, apitest.Outsider, retryCommand)
 		w.wantIdlePass()
 
-		w.AddComment(p, apitest.Maintainer, command)
+		w.AllowLivePlan(p, command)
 		w.Push(p) // before a pass has seen the comment
 		for range 2 {
 			w.plan(p, forge.Pending)
@@ -160,7 +166,7 @@ func TestOnlyAMaintainerAllowsALivePlanOfOneCommit(t *testing.T) {
 			w.t.Fatalf("the commits %q have had the credentials", w.trusted)
 		}
 
-		w.AddComment(p, apitest.Maintainer, livePlanCommand+p.Head+"\r\n")
+		w.AllowLivePlan(p, "/requeen plan prod "+p.Head+"\r\n")
 		w.succeeds()
 		w.wantStatus(p, forge.Success)
 		w.wantIdlePass()
@@ -196,6 +202,8 @@ func TestAPassRefusesSettingsThatLetBranchesReachTheHosts(t *testing.T) {
 		refuses(&w.LetsWritersPush, rules)
 		rules[forge.GitHub] = "Settings > Branches"
 		refuses(&w.IsUnprotected, rules)
+		refuses(&w.LetsWritersMergeAnything, map[forge.Kind]string{forge.GitLab: "Allowed to merge", forge.Gitea: "Dismiss stale"})
+		refuses(&w.LetsWritersSetVariables, map[forge.Kind]string{forge.GitLab: "pipeline variables"})
 		secrets := map[forge.Kind]string{
 			forge.GitHub: "Environments > prod", forge.GitLab: "Protect variable", forge.Gitea: "delete REQUEEN_SSH_KEY",
 		}

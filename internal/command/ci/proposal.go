@@ -14,10 +14,14 @@ type proposal struct {
 	IsolatedResult
 	request                           Request
 	requestFiles, renamedRequestFiles []string
+	// lacksObservation is set if the default branch's configuration could not observe the swarm.
+	lacksObservation bool
 }
 
 // planProposal plans the test merge of a pull request: in isolation, unless a maintainer has allowed a live plan.
-func (r *Runner) planProposal(ctx context.Context, pull forge.PullRequest, asked commands) (p proposal, err error) {
+func (r *Runner) planProposal(
+	ctx context.Context, pull forge.PullRequest, asked commands, reviewed review.Effects,
+) (p proposal, err error) {
 	tree, err := r.Commits.TestMerge(ctx, r.branch.HeadCommit, pull.HeadCommit)
 	if err != nil {
 		return p, err
@@ -39,43 +43,50 @@ func (r *Runner) planProposal(ctx context.Context, pull forge.PullRequest, asked
 		return p, nil
 	case asked.livePlanAllowedBy != "":
 		r.logf("%s has allowed a live plan of commit %s.", asked.livePlanAllowedBy, pull.HeadCommit)
-		p.Plan, p.Result = r.planLive(ctx, tree, p.request)
+		p.Plan, p.Result = r.planLive(ctx, tree, p.request, reviewed)
 		return p, nil
 	}
-	p.IsolatedResult, err = r.planIsolated(ctx, pull, root, p.request)
+	err = r.planIsolated(ctx, pull, IsolatedJob{Root: root, ConfigDir: r.ConfigDir, Request: p.request, Reviewed: reviewed}, &p)
 	return p, err
 }
 
-func (r *Runner) planLive(ctx context.Context, tree string, request Request) (*Plan, Result) {
+func (r *Runner) planLive(ctx context.Context, tree string, request Request, reviewed review.Effects) (*Plan, Result) {
 	if err := r.trust(ctx, tree); err != nil {
 		return nil, failedResult(err)
 	}
 	if result := Validate(ctx, r.Cluster); result.Failed {
 		return nil, result
 	}
-	return r.Cluster.Plan(ctx, request, review.Effects{})
+	return r.Cluster.Plan(ctx, request, reviewed)
 }
 
-func (r *Runner) planIsolated(ctx context.Context, pull forge.PullRequest, root string, request Request) (IsolatedResult, error) {
+// planIsolated completes a job, and puts its result into p.
+func (r *Runner) planIsolated(ctx context.Context, pull forge.PullRequest, job IsolatedJob, p *proposal) error {
 	changed, err := r.Forge.ChangedFiles(ctx, pull.Number)
 	if err != nil {
-		return IsolatedResult{}, err
+		return err
 	}
 	if slices.ContainsFunc(changed, func(f forge.ChangedFile) bool { return f.Path == path.Join(r.ConfigDir, "known_hosts") }) {
-		return IsolatedResult{NeedsLivePlan: []string{"It changes known_hosts, so it may reach other hosts."}}, nil
+		p.NeedsLivePlan = []string{"It changes known_hosts, so it may reach other hosts."}
+		return nil
 	}
 	observation, observed := r.observe()
-	if observation == nil {
-		const reason = "The swarm could not be observed with the default branch's configuration:"
-		return IsolatedResult{NeedsLivePlan: []string{reason, observed.Output}}, nil
+	if p.lacksObservation = observation == nil; p.lacksObservation {
+		p.NeedsLivePlan = []string{"The swarm could not be observed with the default branch's configuration:", observed.Output}
+		return nil
 	}
+	role, err := r.roleOf(ctx, pull.Author)
+	if err != nil {
+		return err
+	}
+	job.SkipsPins = role < forge.Writer
 	if err := r.trust(ctx, r.branch.HeadCommit); err != nil { // Its repositories get the pins.
-		return IsolatedResult{}, err
+		return err
 	}
-	planned, err := r.Cluster.PlanIsolated(ctx,
-		IsolatedJob{Root: root, ConfigDir: r.ConfigDir, Observation: *observation, Request: request})
-	r.logf("%s", planned.Result.Output)
-	return planned, err
+	job.Observation = *observation
+	p.IsolatedResult, err = r.Cluster.PlanIsolated(ctx, job)
+	r.logf("%s", p.Result.Output)
+	return err
 }
 
 func (r *Runner) observeDefaultBranch(ctx context.Context) (*Observation, Result) {

@@ -38,13 +38,25 @@ func (r *Runner) updatePullRequest(ctx context.Context, pull forge.PullRequest) 
 		return err
 	}
 	r.logf("\n== Pull request %d ==", pull.Number)
-	proposed, planErr := r.planProposal(ctx, pull, asked)
+	var reviewed review.Effects // Another merge is no reason to restore a newer backup, or to void the approvals.
+	isPlanCurrent := c.Status == statusPlanned && c.Commit == pull.HeadCommit && asked.lastID <= c.LastCommandID && !r.isDue(c)
+	if isPlanCurrent {
+		reviewed = c.Effects
+	}
+	proposed, planErr := r.planProposal(ctx, pull, asked, reviewed)
+	if proposed.lacksObservation && isPlanCurrent {
+		r.logf("The comment keeps its plan until the swarm can be observed.")
+		return nil
+	}
 	if now, err := r.Forge.PullRequest(ctx, pull.Number); err != nil || !now.IsOpen || now.HeadCommit != pull.HeadCommit {
 		r.logf("The comment is left for the next pass.")
 		return err
 	}
 	if forge.IsTemporary(planErr) {
 		return planErr
+	}
+	if c, err = r.findLatestJobComment(ctx, pull.Number); err != nil { // Somebody may have edited it meanwhile.
+		return err
 	}
 	var failure error
 	if planErr != nil { // The comment records it, so that it delays no later pass.
@@ -57,12 +69,19 @@ func (r *Runner) updatePullRequest(ctx context.Context, pull forge.PullRequest) 
 		return err
 	}
 	r.logf("%s", shown.description)
-	status := forge.Status{Name: path.Join("requeen", r.ConfigDir), State: shown.state, Description: shown.description}
+	status := forge.Status{Name: r.statusName(), State: shown.state, Description: shown.description}
 	err = r.Forge.SetStatus(ctx, pull, status)
 	if !forge.IsTemporary(err) { // Otherwise the next pass tries again.
 		c.PlannedMerge, c.LastCommandID = r.testMergeName(pull), asked.lastID
 	}
 	return cmp.Or(r.writeComment(ctx, c, shown.status, shown.message), err, failure)
+}
+
+func (r *Runner) statusName() string { return path.Join("requeen", r.ConfigDir) }
+
+// isDue reports whether a comment's plan has spent half its lifetime. A pass renews it then, so that no merge finds it expired.
+func (r *Runner) isDue(c *comment) bool {
+	return !c.ExpiresAt.IsZero() && c.ExpiresAt.Sub(r.Now()) < c.ExpiresAt.Sub(c.WrittenAt)/2
 }
 
 func (r *Runner) testMergeName(pull forge.PullRequest) string {
@@ -76,7 +95,7 @@ func (r *Runner) isOutOfDate(ctx context.Context, pull forge.PullRequest, c *com
 		return true, nil
 	case c.Status != statusPlanned:
 		return false, nil
-	case !c.ExpiresAt.IsZero() && r.Now().After(c.ExpiresAt):
+	case r.isDue(c):
 		return true, nil
 	case c.HasOnlyVoidApprovals:
 		_, rejections, err := r.findApprover(ctx, pull, c)
@@ -98,7 +117,7 @@ func (r *Runner) recordProposal(ctx context.Context, pull forge.PullRequest, c *
 	p := proposed.Plan
 	if p == nil {
 		c.planMarkdown = "" // The record stays, so that an approval outlasts a temporary failure.
-		return verdictWithoutPlan(pull, proposed), nil
+		return r.verdictWithoutPlan(pull, proposed), nil
 	}
 	isUnrelated, err := r.hasEffectsWithoutInputChange(ctx, pull.Number, proposed.requestFiles, p)
 	if err != nil {
@@ -118,7 +137,7 @@ func (r *Runner) recordProposal(ctx context.Context, pull forge.PullRequest, c *
 	return v, err
 }
 
-func verdictWithoutPlan(pull forge.PullRequest, proposed proposal) verdict {
+func (r *Runner) verdictWithoutPlan(pull forge.PullRequest, proposed proposal) verdict {
 	if len(proposed.NeedsLivePlan) == 0 {
 		return verdict{
 			status: statusPlanFailed, state: forge.Failure, description: "The plan failed.",
@@ -126,13 +145,20 @@ func verdictWithoutPlan(pull forge.PullRequest, proposed proposal) verdict {
 				pull.HeadCommit, retryCommand, failedOutputMarkdown(proposed.Result.Output)),
 		}
 	}
+	hints := ""
+	if r.Job.Forge == forge.Gitea {
+		hints += "The maintainer must then confirm their own comment with the reaction :+1:.\n"
+	}
+	if proposed.lacksObservation {
+		hints += "To observe the swarm again instead, comment `" + retryCommand + "`."
+	}
 	return verdict{
 		status: statusNeedsLivePlan, state: forge.Pending, description: "A maintainer has to allow a live plan.",
 		message: "This plan needs more than an observation of the swarm:" +
 			redactedCodeBlock(strings.Join(proposed.NeedsLivePlan, "\n")) +
 			"A live plan gives this commit's configuration the keys to the hosts and the backups. " +
 			"A maintainer who has read all its changes can allow that with this comment:" +
-			redactedCodeBlock(livePlanCommand+pull.HeadCommit),
+			redactedCodeBlock(r.livePlanCommand(pull)) + hints,
 	}
 }
 
@@ -188,6 +214,7 @@ func (r *Runner) warnIfNoApprovalCounts(ctx context.Context, pull forge.PullRequ
 	if r.Job.Forge == forge.GitLab {
 		remedy += " A reviewer who has already approved must revoke that approval first."
 	}
+	remedy += " To have the status updated at once afterwards, comment `" + retryCommand + "`."
 	return "\n\n> [!WARNING]\n> " + voidApprovalsMessage + " " + remedy + redactedCodeBlock(strings.Join(rejections, "\n")), nil
 }
 

@@ -25,6 +25,9 @@ type fakeCluster struct {
 	stops   []string
 	latest  string // the newest backup
 	onApply func()
+	onPlan  func()
+	// isUnobservable makes Observe fail.
+	isUnobservable bool
 	// restoresOnly makes the plan of a request omit the changes.
 	restoresOnly bool
 	// areDeclared lets a later plan omit a change that has been made.
@@ -64,7 +67,9 @@ func (c *fakeCluster) UseDirectory(dir string) error {
 }
 
 func (c *fakeCluster) Observe(context.Context) (*Observation, Result) {
-	c.observations++
+	if c.observations++; c.isUnobservable {
+		return nil, Result{Failed: true, Output: "no route to host"}
+	}
 	return new(Observation), Result{}
 }
 
@@ -82,7 +87,9 @@ func (c *fakeCluster) Plan(_ context.Context, request Request, reviewed review.E
 }
 
 func (c *fakeCluster) planCommit(commit string, request Request, reviewed review.Effects) (*Plan, Result) {
-	c.plans++
+	if c.plans++; c.onPlan != nil {
+		c.onPlan()
+	}
 	p := &Plan{HasSteps: true, PlannedAt: *c.now, ConfigInputFiles: []string{"recipients.txt"}}
 	changes, isDeclared := c.changesAt[commit]
 	if !isDeclared {

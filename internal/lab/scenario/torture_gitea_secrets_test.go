@@ -97,7 +97,7 @@ func (m *team) keepsSecretsFromPullRequests() {
 		pulls[c.title] = m.opensAsItIs(c.title)
 		m.git("switch", "-q", "main")
 	}
-	m.forge.say("reviewer", pulls["connection"], "/requeen plan "+m.forge.head(pulls["connection"])) // no maintainer
+	m.forge.saysAndLikes("reviewer", pulls["connection"], "/requeen plan prod "+m.forge.head(pulls["connection"])) // no maintainer
 
 	label(`"harmless"`)()
 	late := m.opensAsItIs("A push after the maintainer's comment")

@@ -173,6 +173,12 @@ func (g *gitea) say(user string, pull int, text string) {
 	g.api(user, "POST", fmt.Sprintf("/issues/%d/comments", pull), jsonFields{"body": text}, nil)
 }
 
+func (g *gitea) saysAndLikes(user string, pull int, text string) {
+	var comment struct{ ID int }
+	g.api(user, "POST", fmt.Sprintf("/issues/%d/comments", pull), jsonFields{"body": text}, &comment)
+	g.api(user, "POST", fmt.Sprintf("/issues/comments/%d/reactions", comment.ID), jsonFields{"content": "+1"}, nil)
+}
+
 func (g *gitea) closePull(pull int) {
 	g.api("author", "PATCH", fmt.Sprintf("/pulls/%d", pull), jsonFields{"state": "closed"}, nil)
 }

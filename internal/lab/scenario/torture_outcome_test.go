@@ -85,7 +85,7 @@ func (b *labBackend) checkPullRequestNeedsHostKey() {
 	commitHostKeys(string(allKeys))
 	pull.Added = append(pull.Added, "known_hosts")
 	server.Push(pull)
-	server.AddComment(pull, apitest.Maintainer, "/requeen plan "+pull.Head)
+	server.AllowLivePlan(pull, "/requeen plan "+pull.Head)
 	if state, comment = plan(); state != forge.Success || !hasText(comment, invitation) {
 		b.t.Fatalf("with the host key, the status is %q; want a success, and the invitation to merge", state)
 	}

@@ -270,14 +270,14 @@ func (m *team) awaitsHead(pull int) {
 }
 
 func (m *team) allowsLivePlan(pull int) {
-	m.forge.say("author", pull, "/requeen plan "+m.forge.head(pull))
+	m.forge.saysAndLikes("author", pull, "/requeen plan prod "+m.forge.head(pull))
 }
 
 // plans has a pull request planned, live if its comment asks for that, and requires its status.
 func (m *team) plans(pull int, status string) {
 	m.t.Helper()
 	if m.pass().succeeds(); m.forge.status(pull) == "pending" {
-		m.commentHas(pull, "/requeen plan "+m.forge.head(pull))
+		m.commentHas(pull, "/requeen plan prod "+m.forge.head(pull))
 		m.allowsLivePlan(pull)
 		m.pass().succeeds("has allowed a live plan")
 	}

@@ -124,7 +124,7 @@ func (p *pipeline) plan(pull *apitest.Pull, want forge.State, text string) {
 	p.t.Helper()
 	p.pass(0, "")
 	if command := "/requeen plan " + pull.Head; want != forge.Pending && strings.Contains(pull.Comments[0].Body, command) {
-		p.AddComment(pull, apitest.Maintainer, command)
+		p.AllowLivePlan(pull, command)
 		p.pass(0, "maintainer has allowed a live plan")
 	}
 	got, comment := p.Statuses[pull.Head+" requeen"], pull.Comments[0].Body

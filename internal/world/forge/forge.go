@@ -26,7 +26,7 @@ type Client interface {
 
 	PullRequest(ctx context.Context, number int64) (PullRequest, error)
 	OpenPullRequests(ctx context.Context) ([]PullRequest, error)
-	// RecentlyMerged returns the merged pull requests among the most recently updated closed ones.
+	// RecentlyMerged returns the merged pull requests that were updated last.
 	RecentlyMerged(ctx context.Context) ([]PullRequest, error)
 	// FindRebasedMerge returns the number of the pull request that the forge has rebased and fast-forwarded to commit
 	// without reporting that commit as its MergeCommit, or 0 if there is none. Only GitLab merges in this way.
@@ -38,6 +38,9 @@ type Client interface {
 
 	// Comments returns all comments of a pull request, oldest first.
 	Comments(ctx context.Context, number int64) ([]Comment, error)
+	// IsWrittenByAuthor reports whether a comment's text is known to be its author's. MayBeEdited misses an edit within the
+	// second of the comment's creation.
+	IsWrittenByAuthor(ctx context.Context, comment Comment) (bool, error)
 	CreateComment(ctx context.Context, number int64, body string) (id int64, err error)
 	EditComment(ctx context.Context, number, id int64, body string) error
 
@@ -108,6 +111,11 @@ type PullRequest struct {
 	statusRef string
 }
 
+// CommitOn returns the argument with which SetStatus sets the status of a branch's commit.
+func CommitOn(branch, commit string) PullRequest {
+	return PullRequest{HeadCommit: commit, statusRef: branch}
+}
+
 func (p PullRequest) isMerged() bool { return !p.MergedAt.IsZero() }
 
 // ChangedFile is a file that a pull request changes. Its paths are relative to the root of the repository.
@@ -136,6 +144,9 @@ type Comment struct {
 	// EditedAt is the time of the comment's last update. It is zero if the forge can't distinguish an edit from a
 	// reaction.
 	EditedAt time.Time
+
+	// nodeID is the comment's ID in GitHub's GraphQL API.
+	nodeID string
 }
 
 // commitNoteStatusContext is the context name of the commit statuses in which commit notes are stored on GitHub and Gitea.
@@ -176,6 +187,29 @@ func fetchAllPages[T any](list func(page int) (items []T, next int, err error)) 
 		all, page = append(all, items...), next
 	}
 	return all, nil
+}
+
+// maxClosedPages limits the search for merges among closed pull requests.
+const maxClosedPages = 20
+
+// fetchMerged reads pages of closed pull requests until it has a page's worth of merged ones.
+func fetchMerged(listClosed func(page int) ([]PullRequest, error)) (merged []PullRequest, _ error) {
+	isListed := map[int64]bool{} // A pull request moves to the next page when another one is closed.
+	for page := 1; page <= maxClosedPages && len(merged) < itemsPerPage; page++ {
+		closed, err := listClosed(page)
+		if err != nil {
+			return nil, err
+		}
+		for _, p := range closed {
+			if p.isMerged() && !isListed[p.Number] {
+				merged, isListed[p.Number] = append(merged, p), true
+			}
+		}
+		if len(closed) < itemsPerPage {
+			break
+		}
+	}
+	return merged, nil
 }
 
 // openSecretsRemedy returns the remedy if any of the stored secrets, which all branches get, has one of the names.

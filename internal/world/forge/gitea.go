@@ -71,6 +71,12 @@ func (c *giteaClient) DefaultBranch(ctx context.Context) (Branch, error) {
 			return Branch{}, err
 		}
 		isOpenToWriters = rule.EnablePush && !rule.EnablePushWhitelist
+		if rule.UnprotectedFilePatterns != "" {
+			branch.HowToProtect = `in Settings > Branches, clear "Unprotected file patterns"`
+		}
+		if !rule.DismissStaleApprovals { // A writer could push anything after the approval.
+			branch.HowToRequireReviews = `in Settings > Branches, select "Dismiss stale approvals"`
+		}
 	}
 	if isOpenToWriters {
 		branch.HowToProtect = `in Settings > Branches, give it a rule with "Disable Push"`
@@ -128,11 +134,17 @@ func (c *giteaClient) OpenPullRequests(ctx context.Context) ([]PullRequest, erro
 }
 
 func (c *giteaClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error) {
-	pulls, _, err := c.sdkWithContext(ctx).ListRepoPullRequests(c.owner, c.repo, gitea.ListPullRequestsOptions{
-		State: gitea.StateClosed, Sort: "recentupdate", ListOptions: gitea.ListOptions{Page: 1, PageSize: itemsPerPage},
+	return fetchMerged(func(page int) ([]PullRequest, error) {
+		pulls, _, err := c.sdkWithContext(ctx).ListRepoPullRequests(c.owner, c.repo, gitea.ListPullRequestsOptions{
+			State: gitea.StateClosed, Sort: "recentupdate", ListOptions: gitea.ListOptions{Page: page, PageSize: itemsPerPage},
+		})
+		return lists.Map(pulls, func(p *gitea.PullRequest) PullRequest {
+			if p == nil || !p.HasMerged {
+				return PullRequest{}
+			}
+			return pullRequestFromGitea(p)
+		}), err
 	})
-	pulls = lists.Filter(pulls, func(p *gitea.PullRequest) bool { return p != nil && p.HasMerged })
-	return lists.Map(pulls, pullRequestFromGitea), err
 }
 
 func (*giteaClient) FindRebasedMerge(context.Context, string) (int64, error) { return 0, nil }
@@ -194,6 +206,14 @@ func (c *giteaClient) Comments(ctx context.Context, number int64) ([]Comment, er
 			EditedAt: comment.Updated, MayBeEdited: !comment.Updated.Equal(comment.Created),
 			IsKnownToBeByCIAccount: author.ID == c.tokenUserID || author.ID == giteaActionsUserID,
 		}
+	}), err
+}
+
+// IsWrittenByAuthor requires the author's own reaction, because the API has no record of edits.
+func (c *giteaClient) IsWrittenByAuthor(ctx context.Context, comment Comment) (bool, error) {
+	reactions, _, err := c.sdkWithContext(ctx).GetIssueCommentReactions(c.owner, c.repo, comment.ID)
+	return slices.ContainsFunc(reactions, func(r *gitea.Reaction) bool {
+		return r.Reaction == "+1" && valueOrZero(r.User).UserName == comment.Author
 	}), err
 }
 

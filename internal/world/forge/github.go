@@ -129,10 +129,12 @@ func (c *gitHubClient) OpenPullRequests(ctx context.Context) ([]PullRequest, err
 }
 
 func (c *gitHubClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error) {
-	pulls, _, err := c.newAPIClient().PullRequests.List(ctx, c.owner, c.repo, &github.PullRequestListOptions{
-		State: "closed", Sort: "updated", Direction: "desc", ListOptions: github.ListOptions{PerPage: itemsPerPage},
+	return fetchMerged(func(page int) ([]PullRequest, error) {
+		pulls, _, err := c.newAPIClient().PullRequests.List(ctx, c.owner, c.repo, &github.PullRequestListOptions{
+			State: "closed", Sort: "updated", Direction: "desc", ListOptions: github.ListOptions{Page: page, PerPage: itemsPerPage},
+		})
+		return lists.Map(pulls, pullRequestFromGitHub), err
 	})
-	return lists.Filter(lists.Map(pulls, pullRequestFromGitHub), PullRequest.isMerged), err
 }
 
 func (*gitHubClient) FindRebasedMerge(context.Context, string) (int64, error) { return 0, nil }
@@ -195,9 +197,30 @@ func (c *gitHubClient) Comments(ctx context.Context, number int64) ([]Comment, e
 		return Comment{
 			ID: comment.GetID(), Body: comment.GetBody(), EditedAt: comment.GetUpdatedAt().Time,
 			Author: comment.GetUser().GetLogin(), IsKnownToBeByCIAccount: comment.GetUser().GetLogin() == c.account,
-			MayBeEdited: !comment.GetUpdatedAt().Equal(comment.GetCreatedAt()),
+			MayBeEdited: !comment.GetUpdatedAt().Equal(comment.GetCreatedAt()), nodeID: comment.GetNodeID(),
 		}
 	}), err
+}
+
+// IsWrittenByAuthor asks the GraphQL API, which records every edit.
+func (c *gitHubClient) IsWrittenByAuthor(ctx context.Context, comment Comment) (bool, error) {
+	query := fmt.Sprintf("{ node(id: %q) { ... on IssueComment { body lastEditedAt } } }", comment.nodeID)
+	api := c.newAPIClient()
+	request, err := api.NewRequest(http.MethodPost, "../graphql", map[string]string{"query": query})
+	if err != nil {
+		return false, err
+	}
+	var answer struct {
+		Data struct {
+			Node struct{ Body, LastEditedAt string }
+		}
+		Errors []struct{ Message string }
+	}
+	if _, err = api.Do(ctx, request, &answer); err == nil && len(answer.Errors) > 0 {
+		err = fmt.Errorf("GitHub does not tell whether comment %d was edited: %s", comment.ID, answer.Errors[0].Message)
+	}
+	found := answer.Data.Node
+	return err == nil && found.Body != "" && found.LastEditedAt == "", err
 }
 
 func (c *gitHubClient) CreateComment(ctx context.Context, number int64, body string) (int64, error) {

@@ -17,6 +17,8 @@ type gitLabClient struct {
 	*retryingTransport
 	api     *gitlab.Client
 	project string
+	// isOnRunner is set in a pipeline's job, whose variables the starter may override.
+	isOnRunner bool
 	// tokenUserID is the ID of the user who owns the API token. It is 0 until Comments looks it up.
 	tokenUserID int64
 }
@@ -24,7 +26,7 @@ type gitLabClient struct {
 func newGitLab(job CIJob, token string, t *retryingTransport) (Client, error) {
 	api, err := gitlab.NewClient(token,
 		gitlab.WithBaseURL(job.APIBaseURL), gitlab.WithHTTPClient(t.httpClient()), gitlab.WithoutRetries())
-	return &gitLabClient{retryingTransport: t, api: api, project: job.RepositoryPathOrID}, err
+	return &gitLabClient{retryingTransport: t, api: api, project: job.RepositoryPathOrID, isOnRunner: job.IsOnRunner()}, err
 }
 
 func fetchGitLabPages[T any](list func(gitlab.ListOptions) ([]T, *gitlab.Response, error)) ([]T, error) {
@@ -44,11 +46,31 @@ func (c *gitLabClient) DefaultBranch(ctx context.Context) (Branch, error) {
 		return Branch{}, err
 	}
 	branch := Branch{Name: project.DefaultBranch, HeadCommit: valueOrZero(found.Commit).ID}
+	// Whoever may merge into a branch may also start its pipelines.
+	mayOverride := project.CIPipelineVariablesMinimumOverrideRole == gitlab.CIPipelineVariablesDeveloperRole
+	if c.isOnRunner && found.DevelopersCanMerge && mayOverride {
+		branch.HowToProtect = `in Settings > CI/CD > Variables, set "Minimum role to use pipeline variables" to "Maintainer"`
+	}
 	if !found.Protected || found.DevelopersCanPush {
 		branch.HowToProtect = `in Settings > Repository > Protected branches, ` +
 			`set "Allowed to push and merge" to "No one" or "Maintainers"`
 	}
-	return branch, nil
+	if found.DevelopersCanMerge {
+		branch.HowToRequireReviews, err = c.howToRequireApprovals(ctx)
+	}
+	return branch, err
+}
+
+// howToRequireApprovals returns "" if a rule requires an approval. The Free tier has no such rules.
+func (c *gitLabClient) howToRequireApprovals(ctx context.Context) (string, error) {
+	rules, _, err := c.api.Projects.GetProjectApprovalRules(c.project, nil, gitlab.WithContext(ctx))
+	if err != nil && !IsForbidden(err) && !isNotFound(err) {
+		return "", err
+	}
+	if slices.ContainsFunc(rules, func(r *gitlab.ProjectApprovalRule) bool { return r.ApprovalsRequired > 0 }) {
+		return "", nil
+	}
+	return `in Settings > Repository > Protected branches, set "Allowed to merge" to "Maintainers", or add an approval rule`, nil
 }
 
 // FindOpenSecrets finds nothing unless the token has the role Maintainer.
@@ -238,6 +260,9 @@ func (c *gitLabClient) Comments(ctx context.Context, number int64) (comments []C
 	}
 	return comments, err
 }
+
+// IsWrittenByAuthor returns true, because a Developer can't edit another user's note.
+func (*gitLabClient) IsWrittenByAuthor(context.Context, Comment) (bool, error) { return true, nil }
 
 func (c *gitLabClient) CreateComment(ctx context.Context, number int64, body string) (int64, error) {
 	options := &gitlab.CreateMergeRequestNoteOptions{Body: &body}

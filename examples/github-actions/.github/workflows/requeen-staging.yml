@@ -4,7 +4,7 @@ on:
   pull_request_target: { branches: ["main"] }
   issue_comment: { types: [created] }
   push: { branches: ["main"] }
-  schedule: [{ cron: "13 * * * *" }, { cron: "43 5 * * *" }]
+  schedule: [{ cron: "13,33,53 * * * *" }, { cron: "43 5 * * *" }]
   workflow_dispatch:
     inputs:
       request: { type: string, description: "Flags to plan with, such as -restore=latest -only=application.shop" }

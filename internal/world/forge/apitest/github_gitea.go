@@ -1,6 +1,11 @@
 package apitest
 
 import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/world/forge"
 )
@@ -18,6 +23,10 @@ func (s *Server) routeGitHub() {
 		}
 		permission := choose(user.canWrite(), "write", "read") // The role maintain shows only in role_name.
 		return object{"permission": permission, "role_name": choose(user == Maintainer, "maintain", permission)}
+	})
+	s.router("/api")("POST", "/graphql", func(c call) any {
+		comment := s.commentWithID(strings.Split(c.input.Query, `"`)[1])
+		return object{"data": object{"node": object{"body": comment.Body, "lastEditedAt": choose(comment.IsEdited, &s.Now, nil)}}}
 	})
 	route("GET", "/actions/secrets", func(call) any { return object{"secrets": s.openSecrets()} })
 	route("GET", "/environments/prod", func(call) any {
@@ -43,11 +52,18 @@ func (s *Server) routeGitea() {
 			"effective_branch_protection_name": choose(s.IsUnprotected, "", "main"),
 		}
 	})
-	route("GET", "/branch_protections/main", func(call) any { return object{"enable_push": s.LetsWritersPush} })
+	route("GET", "/branch_protections/main", func(call) any {
+		return object{"enable_push": s.LetsWritersPush, "dismiss_stale_approvals": !s.LetsWritersMergeAnything}
+	})
+	route("GET", "/issues/comments/{id}/reactions", func(c call) any {
+		return lists.Map(s.commentWithID(c.r.PathValue("id")).LikedBy, func(u User) object {
+			return object{"user": s.userObject(u), "content": "+1"}
+		})
+	})
 	route("GET", "/issues/{number}/comments", func(c call) any { return lists.Map(c.pull.Comments, s.commentObject) }) // not paged
 	route("GET", "/collaborators/{name}/permission", func(c call) any {
 		user := userNamed(c.r.PathValue("name"))
-		return object{"permission": choose(user == Maintainer, "admin", choose(user.canWrite(), "write", "read"))}
+		return object{"permission": choose(user == Maintainer || user == Bot, "admin", choose(user.canWrite(), "write", "read"))}
 	})
 	route("GET", "/actions/secrets", func(c call) any { return s.page(c, s.openSecrets()) })
 }
@@ -59,8 +75,13 @@ func (s *Server) routeShared(route func(method, path string, handle func(call) a
 		wantsClosed := c.r.FormValue("state") == "closed"
 		pulls := lists.Filter(s.pulls, func(p *Pull) bool { return p.isMerged() == wantsClosed })
 		objects := lists.Map(pulls, func(p *Pull) object { return s.versionedPullObject(c, p) })
-		if wantsClosed { // Only the first page of these is read.
-			return objects
+		if wantsClosed { // The pull requests that were closed without a merge are the newest.
+			for i := range s.Abandoned {
+				objects = slices.Insert(objects, 0, object{"number": len(s.pulls) + 1 + i, "state": "closed"})
+			}
+			size, _ := strconv.Atoi(c.r.FormValue("per_page") + c.r.FormValue("limit"))
+			number, _ := strconv.Atoi(c.r.FormValue("page"))
+			return append([]object{}, objects[min((number-1)*size, len(objects)):min(number*size, len(objects))]...)
 		}
 		return s.page(c, objects)
 	})
@@ -108,7 +129,10 @@ func (s *Server) versionedPullObject(c call, p *Pull) object {
 }
 
 func (s *Server) commentObject(c *Comment) object {
-	return object{"id": c.ID, "body": c.Body, "user": s.userObject(c.User), "created_at": c.CreatedAt, "updated_at": c.UpdatedAt}
+	return object{
+		"id": c.ID, "node_id": fmt.Sprint(c.ID), "body": c.Body, "user": s.userObject(c.User),
+		"created_at": c.CreatedAt, "updated_at": c.UpdatedAt,
+	}
 }
 
 var giteaStates = map[Verdict]string{Approved: "APPROVED", Dismissed: "APPROVED", ChangesRequested: "REQUEST_CHANGES", Commented: "COMMENT"}

@@ -11,9 +11,21 @@ import (
 func (s *Server) routeGitLab() {
 	s.router("/api/v4")("GET", "/user", func(call) any { return gitLabUser(Bot) })
 	route := s.router("/api/v4/projects/7")
-	route("GET", "", func(call) any { return object{"default_branch": "main"} })
+	route("GET", "", func(call) any {
+		role := choose(s.LetsWritersSetVariables, "developer", "maintainer")
+		return object{"default_branch": "main", "ci_pipeline_variables_minimum_override_role": role}
+	})
+	route("GET", "/approval_rules", func(call) any {
+		if s.LetsWritersMergeAnything { // as on the Free tier
+			return nil
+		}
+		return []object{{"approvals_required": 1}}
+	})
 	route("GET", "/repository/branches/main", func(call) any {
-		return object{"commit": object{"id": s.Main}, "protected": !s.IsUnprotected, "developers_can_push": s.LetsWritersPush}
+		return object{
+			"commit": object{"id": s.Main}, "protected": !s.IsUnprotected,
+			"developers_can_push": s.LetsWritersPush, "developers_can_merge": true,
+		}
 	})
 	route("GET", "/repository/commits/{commit}/comments", s.listNotes("note"))
 	route("POST", "/repository/commits/{commit}/discussions", s.addNote)

@@ -45,7 +45,7 @@ func (u User) canWrite() bool { return u == Author || u == Writer || u == Mainta
 
 // userNamed returns the user with a name, or 0.
 func userNamed(name string) User {
-	return lists.Find([]User{Author, Writer, Reader, Outsider, Maintainer}, func(u User) bool { return u.String() == name })
+	return lists.Find([]User{Bot, Author, Writer, Reader, Outsider, Maintainer}, func(u User) bool { return u.String() == name })
 }
 
 // Verdict is the state of a review, as GitHub names it.
@@ -65,6 +65,9 @@ type Comment struct {
 	User                 User
 	Body                 string
 	CreatedAt, UpdatedAt time.Time
+	IsEdited             bool
+	// LikedBy lists the users who have reacted with +1.
+	LikedBy []User
 }
 
 // event is a push or a review.
@@ -101,8 +104,14 @@ type Server struct {
 	Commit func(parents ...string) string
 	// IsUnprotected leaves the default branch without a rule, and LetsWritersPush gives it one that allows pushes.
 	IsUnprotected, LetsWritersPush bool
+	// LetsWritersMergeAnything keeps approvals after a push on Gitea, and requires none on GitLab.
+	LetsWritersMergeAnything bool
+	// LetsWritersSetVariables allows Developers to override the variables of GitLab's pipelines.
+	LetsWritersSetVariables bool
 	// HasOpenSecrets gives every branch the SSH key.
 	HasOpenSecrets bool
+	// Abandoned counts the pull requests that were closed without a merge.
+	Abandoned int
 	// Statuses holds the state of the newest status, by commit and name with a space between.
 	Statuses map[string]string
 	// Intercept, if set, sees each request first, and reports whether it has answered.
@@ -215,7 +224,23 @@ func (s *Server) AddComment(p *Pull, user User, body string) *Comment {
 }
 
 // Edit changes a comment, as a maintainer can.
-func (s *Server) Edit(c *Comment, body string) { c.Body, c.UpdatedAt = body, s.tick() }
+func (s *Server) Edit(c *Comment, body string) {
+	c.Body, c.UpdatedAt, c.IsEdited = body, s.tick(), true
+}
+
+// AllowLivePlan adds a maintainer's command, with the reaction that confirms it.
+func (s *Server) AllowLivePlan(p *Pull, command string) {
+	s.AddComment(p, Maintainer, command).LikedBy = []User{Maintainer}
+}
+
+func (s *Server) commentWithID(id string) *Comment {
+	for _, p := range s.pulls {
+		if found := lists.Find(p.Comments, func(c *Comment) bool { return strconv.Itoa(c.ID) == id }); found != nil {
+			return found
+		}
+	}
+	return nil
+}
 
 // Environment returns the variables of a job that a user starts on the default branch. Gitea gets those of a timer.
 func (s *Server) Environment(starter User) map[string]string {
@@ -255,7 +280,7 @@ type call struct {
 	w     http.ResponseWriter
 	r     *http.Request
 	pull  *Pull
-	input struct{ Body, Description, State, Context, Name, Ref string }
+	input struct{ Body, Description, State, Context, Name, Ref, Query string }
 }
 
 // router returns a function that adds a route below a prefix. A handler returns the JSON value, or nil for 404.
@@ -302,19 +327,15 @@ func (s *Server) createComment(c call) any {
 }
 
 func (s *Server) editComment(c call) any {
-	for _, p := range s.pulls {
-		for _, comment := range p.Comments {
-			if strconv.Itoa(comment.ID) != c.r.PathValue("id") {
-				continue
-			}
-			if s.Kind == forge.GitLab && comment.User != Bot { // A Reporter may edit only its own notes.
-				return failure{http.StatusForbidden, "403 Forbidden"}
-			}
-			comment.Body, comment.UpdatedAt = c.input.Body, s.Now
-			return object{"id": comment.ID}
-		}
+	comment := s.commentWithID(c.r.PathValue("id"))
+	if comment == nil {
+		return nil
 	}
-	return nil
+	if s.Kind == forge.GitLab && comment.User != Bot { // A Reporter may edit only its own notes.
+		return failure{http.StatusForbidden, "403 Forbidden"}
+	}
+	comment.Body, comment.UpdatedAt, comment.IsEdited = c.input.Body, s.Now, true
+	return object{"id": comment.ID}
 }
 
 func (s *Server) addNote(c call) any {

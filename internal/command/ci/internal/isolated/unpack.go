@@ -171,7 +171,8 @@ func gitCommand(ctx context.Context, gitDir string, args ...string) *exec.Cmd {
 
 // listTree returns the files and links of a tree.
 func listTree(ctx context.Context, gitDir, treeish string) ([]treeEntry, error) {
-	cmd := gitCommand(ctx, gitDir, "ls-tree", "-r", "-z", "--long", "--full-tree", "--end-of-options", treeish)
+	// With -t, directories count towards the limit. A few objects can describe billions of empty ones.
+	cmd := gitCommand(ctx, gitDir, "ls-tree", "-r", "-t", "-z", "--long", "--full-tree", "--end-of-options", treeish)
 	listing := &limitedBuffer{limit: maxListingBytes}
 	var stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = listing, &stderr
