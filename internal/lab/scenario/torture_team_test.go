@@ -496,6 +496,7 @@ func (m *team) recoversOnSameHosts() {
 	m.on(m.host("m1"), "systemctl stop docker.service docker.socket")
 	m.merge("Recover the swarm", "# Applies the configuration as it is.", "start")
 	m.hasRows("db3", 3000)
+	m.backsUp() // The schedule has not run since the earlier stages, so a backup may be due.
 	m.isSettled()
 }
 
