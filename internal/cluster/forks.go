@@ -59,8 +59,10 @@ func (c *Cluster) sourcesOfLostSwarm() (sources []*Source) {
 		isListed[s.ID()] = true
 	}
 	for _, block := range c.Declared.Backups {
-		for _, d := range cmp.Or(c.History.newestOfBlock(block.Name), &state.Backup{}).Data {
-			if d.Run != nil && d.Dump == nil && !d.IsLeftBehind && !isListed[d.ID()] {
+		isWhole := func(b *state.Backup) bool { return b.Backup == block.Name && !b.IsPartial() }
+		newest, whole := c.History.newestOfBlock(block.Name), c.History.NewestUsableBackup(isWhole)
+		for _, d := range slices.Concat(cmp.Or(newest, &state.Backup{}).Data, cmp.Or(whole, &state.Backup{}).Data) {
+			if (d.Run != nil || d.Missing) && d.Dump == nil && !d.IsLeftBehind && !isListed[d.ID()] {
 				isListed[d.ID()] = true
 				sources = append(sources, &Source{Kind: d.Kind, Name: d.Name, Block: block.Name, Node: d.Node, Durability: d.Durability})
 			}
