@@ -28,12 +28,12 @@ type commands struct {
 }
 
 // findCommands returns the valid commands among the comments that were read with c. An edited comment is none, because
-// on GitHub and Gitea every writer can edit a maintainer's comment, or one of the passes.
+// on GitHub and Gitea every writer can edit a maintainer's comment.
 func (r *Runner) findCommands(ctx context.Context, pull forge.PullRequest, c *comment) (found commands, err error) {
 	for _, other := range c.thread {
 		text := strings.Join(strings.Fields(other.Body), " ")
 		allowsLivePlan := text == r.livePlanCommand(pull)
-		if other.MayBeEdited || other.IsKnownToBeByCIAccount || (text != retryCommand && !allowsLivePlan) {
+		if other.MayBeEdited || (text != retryCommand && !allowsLivePlan) {
 			continue
 		}
 		role, err := r.roleOf(ctx, other.Author)

@@ -82,7 +82,8 @@ func (r *Runner) findPendingMerges(ctx context.Context) (pending []pendingMerge,
 		}
 		status := c.statusIgnoringSignature()
 		// The retry of an older merge would undo the later ones.
-		isRetried := i == 0 && asked.lastID > c.LastCommandID && !status.hasSucceeded()
+		isOfFormerAccount := c.id == 0 && r.hasUnsignedResult(c) // Its commands may have been followed.
+		isRetried := i == 0 && asked.lastID > c.LastCommandID && !status.hasSucceeded() && !isOfFormerAccount
 		if c.Status.hasMergeResult() && !isRetried {
 			break
 		}

@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/requeen/requeen/internal/rules/review"
@@ -149,6 +152,9 @@ func (r *Runner) planAndApplyOrRefuseMerge(ctx context.Context, m pendingMerge) 
 		return err
 	}
 	request, err := r.readSingleRequestFile(r.trustedRoot, files)
+	if err == nil && len(request) > 0 && commit != r.branch.HeadCommit && !c.statusIgnoringSignature().hasApplyStarted() {
+		err = r.checkRequestIsNotWithdrawn(ctx, files[0])
+	}
 	if err != nil {
 		return r.refuseForError(ctx, c, err)
 	}
@@ -168,6 +174,18 @@ func (r *Runner) planAndApplyOrRefuseMerge(ctx context.Context, m pendingMerge) 
 		pull: pull, comment: c, requestFiles: files, request: request,
 		plan: p, planResult: result, allUnappliedMerges: earlier, earlierUnappliedMerges: mergesInPlan(earlier, p),
 	})
+}
+
+// checkRequestIsNotWithdrawn fails if a later commit has deleted a request's file, as a revert does.
+func (r *Runner) checkRequestIsNotWithdrawn(ctx context.Context, file string) error {
+	root, err := r.unpack(ctx, r.branch.HeadCommit, "newest")
+	if err == nil {
+		_, err = os.Lstat(filepath.Join(root, r.ConfigDir, file))
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("a later commit has deleted %s. If you still want that request, open another pull request", file)
+	}
+	return err
 }
 
 // planMerge plans a merge's request from the reviewed backup. If an earlier pass has started the request, it plans its
@@ -215,6 +233,9 @@ func (r *Runner) applyIfApproved(ctx context.Context, m plannedMerge) error {
 			driftMessage+collapsedCodeBlock("The drift", m.planResult.Output))
 	}
 	reason, err := r.whyMergeDoesNotApprovePlan(ctx, m.pull, m.comment, m.request, m.plan)
+	if isUnrelated && reason != "" && m.comment.Status == statusPlanned && m.comment.planMarkdown == "" {
+		reason = "This pull request changes neither the configuration nor a request, so its approval covers no changes."
+	}
 	if err == nil && reason == "" {
 		reason, err = r.whyEarlierMergesNeedOwnApproval(ctx, m)
 	}
@@ -292,5 +313,5 @@ func (r *Runner) applyAndReport(ctx context.Context, m plannedMerge, approved re
 	if err != nil {
 		return err
 	}
-	return r.checkNoConfigLeftUnapplied(ctx, m.pull, m.comment, m.plan.ConfigInputFiles)
+	return r.checkNoConfigLeftUnapplied(ctx, m.pull, m.comment, m.plan.ConfigInputFiles, message)
 }

@@ -153,7 +153,7 @@ func TestOnlyAMaintainerAllowsALivePlanOfOneCommit(t *testing.T) {
 		w.AllowLivePlan(p, "Nobody should write "+command)
 		w.AllowLivePlan(p, command[:len(command)-1])
 		w.AllowLivePlan(p, "/requeen plan staging "+p.Head)
-		w.AddComment(p, apitest.Bot, command).LikedBy = []apitest.User{apitest.Bot}
+		w.AddComment(p, apitest.Bot, command).IsEdited = true
 		w.AddComment(p, apitest.Outsider, retryCommand)
 		w.wantIdlePass()
 
@@ -204,6 +204,7 @@ func TestAPassRefusesSettingsThatLetBranchesReachTheHosts(t *testing.T) {
 		refuses(&w.IsUnprotected, rules)
 		refuses(&w.LetsWritersMergeAnything, map[forge.Kind]string{forge.GitLab: "Allowed to merge", forge.Gitea: "Dismiss stale"})
 		refuses(&w.LetsWritersSetVariables, map[forge.Kind]string{forge.GitLab: "pipeline variables"})
+		refuses(&w.IgnoresVariablesRole, map[forge.Kind]string{forge.GitLab: "restrict_user_defined_variables"})
 		secrets := map[forge.Kind]string{
 			forge.GitHub: "Environments > prod", forge.GitLab: "Protect variable", forge.Gitea: "delete REQUEEN_SSH_KEY",
 		}

@@ -38,8 +38,9 @@ func (r *Runner) updatePullRequest(ctx context.Context, pull forge.PullRequest) 
 		return err
 	}
 	r.logf("\n== Pull request %d ==", pull.Number)
-	var reviewed review.Effects // Another merge is no reason to restore a newer backup, or to void the approvals.
-	isPlanCurrent := c.Status == statusPlanned && c.Commit == pull.HeadCommit && asked.lastID <= c.LastCommandID && !r.isDue(c)
+	var reviewed review.Effects // A renewal or another merge is no reason to restore a newer backup.
+	hasExpired := !c.ExpiresAt.IsZero() && r.Now().After(c.ExpiresAt)
+	isPlanCurrent := c.Status == statusPlanned && c.Commit == pull.HeadCommit && asked.lastID <= c.LastCommandID && !hasExpired
 	if isPlanCurrent {
 		reviewed = c.Effects
 	}
@@ -128,6 +129,13 @@ func (r *Runner) recordProposal(ctx context.Context, pull forge.PullRequest, c *
 		v.message, err = r.recordUnrelatedEffects(ctx, pull, c, proposed)
 	} else {
 		v.message, err = r.recordPlan(ctx, pull, c, proposed)
+	}
+	if err == nil && p.OmitsConfiguration {
+		var editsConfiguration bool
+		if editsConfiguration, err = r.pullChangesPlanInputFile(ctx, pull.Number, p.ConfigInputFiles); editsConfiguration {
+			v.message += "\n\n> [!WARNING]\n> This request does not apply the configuration. If your edits change the swarm, " +
+				"move them to another pull request."
+		}
 	}
 	if p.ExpectedOutcome.Fails() {
 		v.state, v.description = forge.Failure, "An apply of this plan would fail."

@@ -29,7 +29,7 @@ func TestAPlanIsRenewedBeforeItExpires(t *testing.T) {
 		p := w.openRestore()
 		w.plan(p, forge.Success)
 		w.approve(p)
-		w.Now = w.Now.Add(40 * time.Minute)
+		w.Now, w.latest = w.Now.Add(40*time.Minute), "tuesday"
 		w.succeeds()
 		w.Now = w.Now.Add(30 * time.Minute)
 		w.Merge(p)
@@ -75,6 +75,7 @@ func TestNewKeysAndANewAccountRepeatNoMerge(t *testing.T) {
 			p := w.mergeRestore()
 			w.succeeds()
 			p.Comments[0].User = apitest.FormerBot
+			w.retry(p)
 		}
 		w.runner.CommentSigningKey = "another"
 		w.wantIdlePass()

@@ -133,6 +133,8 @@ type team struct {
 	ctx    context.Context
 	runner Runner
 	files  fstest.MapFS
+	// emptyCommit lacks the files.
+	emptyCommit string
 	// broken holds the errors of the commits that can't be merged.
 	broken map[string]error
 	env    map[string]string
@@ -162,8 +164,11 @@ func (w *team) TestMerge(_ context.Context, _, head string) (string, error) {
 }
 
 func (w *team) Unpack(_ context.Context, tree, configDir, root string) error {
-	dir := filepath.Join(root, configDir)
-	return errors.Join(os.CopyFS(dir, w.files), os.WriteFile(filepath.Join(dir, "commit"), []byte(tree), 0o600))
+	dir, files := filepath.Join(root, configDir), w.files
+	if tree == w.emptyCommit {
+		files = fstest.MapFS{}
+	}
+	return errors.Join(os.CopyFS(dir, files), os.WriteFile(filepath.Join(dir, "commit"), []byte(tree), 0o600))
 }
 
 func (w *team) pass() (err error) {

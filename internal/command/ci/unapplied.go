@@ -102,8 +102,10 @@ func (r *Runner) findUnappliedMerges(
 }
 
 // checkNoConfigLeftUnapplied fails if the applied plan of pull has omitted the configuration, as the restore of one volume does,
-// and pull or an earlier merge has changes that are therefore still unapplied.
-func (r *Runner) checkNoConfigLeftUnapplied(ctx context.Context, pull forge.PullRequest, c *comment, inputs []string) error {
+// and pull or an earlier merge has changes that are therefore still unapplied. The comment then says so above applyLog.
+func (r *Runner) checkNoConfigLeftUnapplied(
+	ctx context.Context, pull forge.PullRequest, c *comment, inputs []string, applyLog string,
+) error {
 	if !c.OmitsConfiguration {
 		return nil
 	}
@@ -120,8 +122,10 @@ func (r *Runner) checkNoConfigLeftUnapplied(ctx context.Context, pull forge.Pull
 	if len(unapplied) == 0 {
 		return nil
 	}
-	r.logf("\nError: %s\n%s", describeUnappliedMerges(unapplied), r.manualRunInstructions(nil, p))
-	return ErrJobFailedAndLogged
+	problem := describeUnappliedMerges(unapplied) + "\n" + r.manualRunInstructions(nil, p)
+	r.logf("\nError: %s", problem)
+	message := "**But only the request, and not the configuration.**" + redactedCodeBlock(problem) + applyLog
+	return cmp.Or(r.writeMergeResultToComment(ctx, c, c.Status, message), ErrJobFailedAndLogged)
 }
 
 // commentResultOnEarlierMerges writes the result of the job of pull request number to the comments of the merges whose

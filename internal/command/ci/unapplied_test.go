@@ -112,3 +112,27 @@ func TestTheCostOfAMergeDoesNotGrowWithTheHistory(t *testing.T) {
 		})
 	}
 }
+
+func TestACommentSaysThatARequestLeavesTheEditsOut(t *testing.T) {
+	onEachForge(t, func(w *team) {
+		w.restoresOnly, w.changes = true, []string{"drain w1"}
+		p := w.openRestore()
+		p.Added = append(p.Added, "prod/cluster.rq.hcl")
+		w.plan(p, forge.Success)
+		w.wantComment(p, "does not apply the configuration")
+		w.approveAndMerge(p)
+		w.fails("has not been applied")
+		w.wantComment(p, "not the configuration", "digest:")
+	})
+}
+
+func TestARevertWithdrawsARequestThatHasNotStarted(t *testing.T) {
+	onEachForge(t, func(w *team) {
+		p := w.mergeRestore()
+		w.Merge(w.Open())
+		w.emptyCommit = w.Main
+		w.fails("a later commit has deleted requests/shop.txt")
+		w.wantComment(p, "**Not applied.**")
+		w.wantApplied()
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -36,8 +37,24 @@ func fetchGitLabPages[T any](list func(gitlab.ListOptions) ([]T, *gitlab.Respons
 	})
 }
 
+// gitLabProject replaces the library's type, which can't tell a missing setting from one that is off.
+type gitLabProject struct {
+	DefaultBranch      string `json:"default_branch"`
+	VariablesRole      string `json:"ci_pipeline_variables_minimum_override_role"`
+	RestrictsVariables *bool  `json:"restrict_user_defined_variables"`
+}
+
+func (c *gitLabClient) readProject(ctx context.Context) (project gitLabProject, _ error) {
+	options := []gitlab.RequestOptionFunc{gitlab.WithContext(ctx)}
+	request, err := c.api.NewRequest(http.MethodGet, "projects/"+gitlab.PathEscape(c.project), nil, options)
+	if err == nil {
+		_, err = c.api.Do(request, &project)
+	}
+	return project, err
+}
+
 func (c *gitLabClient) DefaultBranch(ctx context.Context) (Branch, error) {
-	project, _, err := c.api.Projects.GetProject(c.project, nil, gitlab.WithContext(ctx))
+	project, err := c.readProject(ctx)
 	if err != nil {
 		return Branch{}, err
 	}
@@ -47,9 +64,11 @@ func (c *gitLabClient) DefaultBranch(ctx context.Context) (Branch, error) {
 	}
 	branch := Branch{Name: project.DefaultBranch, HeadCommit: valueOrZero(found.Commit).ID}
 	// Whoever may merge into a branch may also start its pipelines.
-	mayOverride := project.CIPipelineVariablesMinimumOverrideRole == gitlab.CIPipelineVariablesDeveloperRole
+	mayOverride := project.VariablesRole == gitlab.CIPipelineVariablesDeveloperRole ||
+		project.RestrictsVariables != nil && !*project.RestrictsVariables
 	if c.isOnRunner && found.DevelopersCanMerge && mayOverride {
-		branch.HowToProtect = `in Settings > CI/CD > Variables, set "Minimum role to use pipeline variables" to "Maintainer"`
+		branch.HowToProtect = `in Settings > CI/CD > Variables, set "Minimum role to use pipeline variables" to "Maintainer". ` +
+			`If there is no such setting, set restrict_user_defined_variables through the API`
 	}
 	if !found.Protected || found.DevelopersCanPush {
 		branch.HowToProtect = `in Settings > Repository > Protected branches, ` +

@@ -12,6 +12,9 @@ func (s *Server) routeGitLab() {
 	s.router("/api/v4")("GET", "/user", func(call) any { return gitLabUser(Bot) })
 	route := s.router("/api/v4/projects/7")
 	route("GET", "", func(call) any {
+		if s.IgnoresVariablesRole {
+			return object{"default_branch": "main", "restrict_user_defined_variables": false}
+		}
 		role := choose(s.LetsWritersSetVariables, "developer", "maintainer")
 		return object{"default_branch": "main", "ci_pipeline_variables_minimum_override_role": role}
 	})

@@ -107,7 +107,8 @@ type Server struct {
 	// LetsWritersMergeAnything keeps approvals after a push on Gitea, and requires none on GitLab.
 	LetsWritersMergeAnything bool
 	// LetsWritersSetVariables allows Developers to override the variables of GitLab's pipelines.
-	LetsWritersSetVariables bool
+	// IgnoresVariablesRole does the same with the default of older versions.
+	LetsWritersSetVariables, IgnoresVariablesRole bool
 	// HasOpenSecrets gives every branch the SSH key.
 	HasOpenSecrets bool
 	// Abandoned counts the pull requests that were closed without a merge.
