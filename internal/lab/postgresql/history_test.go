@@ -255,3 +255,25 @@ func TestHistoryDoubtsANameAfterARename(t *testing.T) {
 		}
 	}, 15)
 }
+
+// No run follows the restore before the mistake, so the new timeline has neither a catalog nor an early time.
+func TestHistoryRightAfterARestore(t *testing.T) {
+	forVersions(t, func(m *machine) {
+		s := m.newWALServer("max_wal_size = 1GB")
+		s.queryEach(tableWithRows("a", 500), tableWithRows("b", 500))
+		s.store()
+		base := s.makeBase("base")
+		s.query("drop table b")
+		s.nextSecond()
+		s.store()
+		s.stop("fast")
+		must(t, s.tryToReplay(s.server, base, s.history(walhistory.Query{Since: base.EndedAt}).Transactions[0].RestoreTo))
+		s.start()
+		since := s.nextSecond()
+		s.query("begin; drop table a; create table a (n int); commit")
+		until := s.nextSecond()
+		s.nextSecond()
+		s.store()
+		s.expectHistory(walhistory.Query{Since: since, Until: until, Table: `"a"`}, "postgres: dropped or truncated an unknown table or index")
+	}, 15)
+}

@@ -33,7 +33,7 @@ func (r *authorizedRequest) pageNumber() int {
 }
 
 func (r *authorizedRequest) serve(name string) {
-	r.page = &page{Overview: r.store.Overview(r.Context(), name == "")}
+	r.page = &page{Overview: r.store.Overview(r.Context(), name == "" || name == "application")}
 	switch name {
 	case "":
 		r.respondHTML(http.StatusOK, r.page.overviewPage())

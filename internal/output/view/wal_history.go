@@ -56,6 +56,9 @@ func describeSearch(server string, q walhistory.Query, h walhistory.History) str
 	}
 	text := fmt.Sprintf("Searched the WAL of %s from %s to %s.", server, words.Second(h.Stored.From.UTC()), words.Second(to.UTC()))
 	if len(h.Transactions) == 0 {
+		if len(h.Unknown) > 0 {
+			text += " Some of that time is unknown."
+		}
 		text += fmt.Sprintf(" No transaction was found that dropped, truncated or altered %s, or changed %d or more of its rows.",
 			cmp.Or(q.Table, "a table"), q.Many())
 	}

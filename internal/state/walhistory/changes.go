@@ -85,7 +85,9 @@ func (c commitInDatabase) definitionChanges() []Change {
 	}
 	hasUnknownFile := slices.ContainsFunc(c.Removed, func(file OID) bool { return c.database.ownerByFile[file] == 0 })
 	hasUnknownRelation := slices.ContainsFunc(locked, func(oid OID) bool { return c.relation(oid).OID == 0 && !c.hasCreated(oid) })
-	if len(tables) == 0 && hasUnknownFile && hasUnknownRelation {
+	// Before the first catalog, as after a restore, the relation is likely to be a lasting table.
+	precedesCatalogs := len(c.database.catalogs) == 0 || c.Position < c.database.catalogs[0]
+	if (len(tables) == 0 || precedesCatalogs) && hasUnknownFile && hasUnknownRelation {
 		changes.add(Removed, Relation{}, Relation{}, 0)
 	}
 	return changes

@@ -180,6 +180,9 @@ func quotedIdentifier(name string) string {
 
 // mayConcern reports whether the transaction has changed a table with the given name, or one whose name is unknown.
 func (t Transaction) mayConcern(table string) bool {
+	if len(table) > 1 && strings.HasSuffix(table, `"`) { // It is quoted as in SQL.
+		table = strings.NewReplacer(`""`, `"`, `"`, "").Replace(table)
+	}
 	return slices.ContainsFunc(t.Changes, func(c Change) bool {
 		isUnknown := c.Table == "" && !c.isInnerKnown || c.MayBeRenamed
 		return isUnknown || slices.ContainsFunc(c.tables(), func(name string) bool {

@@ -125,7 +125,7 @@ func TestAdviceForLostRowsKeepsTheCommitsBeforeTheLoss(t *testing.T) {
 		want   []string
 	}{
 		{pointInTimeBlock, nil, []string{cmdline.AnyTime, good}},
-		{pointInTimeBlock, found, []string{dropped.Format("2006-01-02T15:04:05.0000Z")}},
+		{pointInTimeBlock, found, []string{dropped.Format("2006-01-02T15:04:05.0000Z"), good}},
 		{"", nil, []string{good}},
 	} {
 		block, want := test.block, test.want

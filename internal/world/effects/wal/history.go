@@ -123,7 +123,14 @@ func timedBatches(s *state.WALStream) (batches []timedBatch) {
 
 func (r *historyReader) readStream(ctx context.Context, streams []state.WALStream, index int) error {
 	s := &streams[index]
-	batches := lists.Filter(timedBatches(s), func(b timedBatch) bool { return r.query.Until.IsZero() || !b.from.After(r.query.Until) })
+	batches := timedBatches(s)
+	if index > 0 && len(batches) > 0 && continues(s, &streams[index-1]) {
+		// It has the commits since the end of that stream, and not only those since its own first run.
+		if end := streams[index-1].Until(); !end.IsZero() && end.Before(batches[0].from) {
+			batches[0].from = end
+		}
+	}
+	batches = lists.Filter(batches, func(b timedBatch) bool { return r.query.Until.IsZero() || !b.from.After(r.query.Until) })
 	first := slices.IndexFunc(batches, func(b timedBatch) bool { return b.to.After(r.query.Since) })
 	if first < 0 {
 		return nil
