@@ -279,24 +279,8 @@ func (e *Effects) LoadImages(
 ) (done []ports.ImageLoaded, err error) {
 	first := loads[0]
 	defer func() { e.layers.forNode(first.Node).recordSyncFailure(err) }()
-	if torn, err := e.incompleteImageIDs(ctx, first); err != nil || len(torn) > 0 {
-		return nil, err
-	}
-	repo, err := e.Reach.OpenRepositoryForRestore(ctx, first.Repository)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = repo.Close() }()
-	held := make([]state.BackupData, len(loads))
-	for i, l := range loads {
-		if held[i], err = e.findBackedUpImage(ctx, repo, l); err != nil {
-			return nil, err
-		}
-		if err := e.layers.forNode(l.Node).earlierFailure(held[i].Image.ID); err != nil {
-			return nil, err
-		}
-	}
-	if err := e.loadMissingImagesUntagged(ctx, repo, loads, held, progress); err != nil {
+	held, err := e.stageImages(ctx, loads, progress)
+	if err != nil || held == nil {
 		return nil, err
 	}
 	err = e.Reach.GuardedEngine(ctx, first.Node, guardForTagChanges(first), func(ctx context.Context, c *engine.Client) error {
@@ -314,6 +298,43 @@ func (e *Effects) LoadImages(
 		return nil, err
 	}
 	return done, nil
+}
+
+// StageImages is like LoadImages, but sets no tag.
+func (e *Effects) StageImages(ctx context.Context, loads []ports.ImageLoad, progress func(int, ports.StoreProgress)) error {
+	_, err := e.stageImages(ctx, loads, progress)
+	layers := e.layers.forNode(loads[0].Node)
+	layers.recordSyncFailure(err)
+	if ctx.Err() != nil { // the run may continue, and then repeats the load that it has cancelled
+		layers.loadErrorsByImageID.Clear()
+	}
+	return err
+}
+
+// stageImages transfers the images that one node lacks, and returns the backup's record of each load. It transfers and
+// returns nothing if a power failure has left incomplete images on the node.
+func (e *Effects) stageImages(
+	ctx context.Context, loads []ports.ImageLoad, progress func(int, ports.StoreProgress),
+) ([]state.BackupData, error) {
+	first := loads[0]
+	if torn, err := e.incompleteImageIDs(ctx, first); err != nil || len(torn) > 0 {
+		return nil, err
+	}
+	repo, err := e.Reach.OpenRepositoryForRestore(ctx, first.Repository)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = repo.Close() }()
+	held := make([]state.BackupData, len(loads))
+	for i, l := range loads {
+		if held[i], err = e.findBackedUpImage(ctx, repo, l); err != nil {
+			return nil, err
+		}
+		if err := e.layers.forNode(l.Node).earlierFailure(held[i].Image.ID); err != nil {
+			return nil, err
+		}
+	}
+	return held, e.loadMissingImagesUntagged(ctx, repo, loads, held, progress)
 }
 
 // loadMissingImagesUntagged loads the images that the node lacks, without tagging them. It skips images that would get
