@@ -36,6 +36,8 @@ type Runner struct {
 	unpacking *backgroundUnpack
 	// batchResultsByStepID holds, by step ID, the data that was moved into place together with a whole batch of sources.
 	batchResultsByStepID map[int]ports.DataRestored
+	// batchTimelines holds the timelines that were started concurrently in that data, and nil for each failure.
+	batchTimelines map[restoredServerKey]*ports.StartedTimeline
 
 	prefetchedImages map[meter.SourceTransferKey]ports.ImageLoaded // prefetchedImages holds the results of prefetchImages.
 	// lastImagePrefetchStepID is the ID of the last step whose image prefetchImages has tried.

@@ -19,6 +19,34 @@ import (
 // startTimelines makes each PostgreSQL primary in the step's restored source continue on a new timeline. A server for
 // which that is impossible still has to start, so the run only reports it.
 func (t *task) startTimelines(ctx context.Context) error {
+	for _, server := range t.serversOnOldTimeline() {
+		name := server.Database.Words()
+		if !server.Database.CanStartTimeline() {
+			t.noteOldTimeline(name, "its files were read while it ran, so its copy may be inconsistent")
+			continue
+		}
+		if err := t.Locks.MayAct(); err != nil {
+			return err
+		}
+		t.Emit(ports.Event{Type: ports.StepProgress, Text: "replaying the WAL of " + name})
+		timeline, err := t.startTimeline(ctx, server)
+		failure, staysOnTimeline := errors.AsType[*ports.TimelineError](err)
+		_, isInUse := errors.AsType[*ports.DataUsedError](err)
+		switch {
+		case isInUse && t.volumeResult.Before: // it has been started since an earlier attempt
+		case staysOnTimeline:
+			t.noteOldTimeline(name, failure.Cause)
+		case err != nil:
+			return t.WrapActionError(ctx, "Starting a new timeline for "+name, err)
+		case timeline.Number > 0:
+			t.noteNewTimeline(name, timeline)
+		}
+	}
+	return nil
+}
+
+// serversOnOldTimeline returns the PostgreSQL primaries in the step's restored source that have yet to get a new timeline.
+func (t *task) serversOnOldTimeline() (servers []ports.RestoredServer) {
 	if t.volumeResult.Kept || t.Step.DataRestore.Dump != nil {
 		return nil
 	}
@@ -34,29 +62,9 @@ func (t *task) startTimelines(ctx context.Context) error {
 		if t.volumeResult.Before && t.mayServiceStart(server.Database.Name) {
 			continue
 		}
-		name := server.Database.Words()
-		if !db.CanStartTimeline() {
-			t.noteOldTimeline(name, "its files were read while it ran, so its copy may be inconsistent")
-			continue
-		}
-		if err := t.Locks.MayAct(); err != nil {
-			return err
-		}
-		t.Emit(ports.Event{Type: ports.StepProgress, Text: "replaying the WAL of " + name})
-		timeline, err := t.runner.Recoverer.StartTimeline(ctx, t.restoreRequest(), server)
-		failure, staysOnTimeline := errors.AsType[*ports.TimelineError](err)
-		_, isInUse := errors.AsType[*ports.DataUsedError](err)
-		switch {
-		case isInUse && t.volumeResult.Before: // it has been started since an earlier attempt
-		case staysOnTimeline:
-			t.noteOldTimeline(name, failure.Cause)
-		case err != nil:
-			return t.WrapActionError(ctx, "Starting a new timeline for "+name, err)
-		case timeline.Number > 0:
-			t.noteNewTimeline(name, timeline)
-		}
+		servers = append(servers, server)
 	}
-	return nil
+	return servers
 }
 
 // replays returns the step's replays of stored WAL, each with what is known of its server.

@@ -2,9 +2,13 @@ package restore_test
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/ports"
@@ -59,4 +63,50 @@ func TestARestoreReportsTheTimelineOfEachPrimary(t *testing.T) {
 			}
 		})
 	}
+}
+
+// slowReplays takes a minute for each replay, and fails that of volume b while another one runs.
+type slowReplays struct {
+	*applytest.Process
+	mu      sync.Mutex
+	startAt map[string][]time.Duration
+	began   time.Time
+}
+
+func (s *slowReplays) StartTimeline(_ context.Context, d ports.DataRestore, _ ports.RestoredServer) (ports.StartedTimeline, error) {
+	at := time.Since(s.began).Truncate(time.Minute)
+	s.mu.Lock()
+	s.startAt[d.Name] = append(s.startAt[d.Name], at)
+	s.mu.Unlock()
+	<-time.After(time.Minute)
+	if d.Name == "b" && at == 0 {
+		return ports.StartedTimeline{}, &ports.TimelineError{Cause: "out of memory"}
+	}
+	return ports.StartedTimeline{Number: 2}, nil
+}
+
+func TestTheServersOfABatchReplayTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, p := withWave()
+		for _, b := range w.Kept()["offsite"] {
+			for _, name := range waveVolumes {
+				if d := b.Source("volume." + name); d != nil {
+					d.Databases = []state.Database{{Kind: state.PostgreSQL, Name: name, Directory: ".", Method: state.ByPause}}
+				}
+			}
+		}
+		replays := &slowReplays{Process: w.Process(), startAt: map[string][]time.Duration{}, began: time.Now()}
+		all := replays.Ports()
+		all.Recoverer = replays
+		if _, err := apply.Start(t.Context(), all, runtest.Request(p, t.TempDir())); err != nil {
+			t.Fatal(err)
+		}
+		if got, want := fmt.Sprint(replays.startAt), "map[a:[0s] b:[0s 1m0s] c:[0s] d:[2m0s]]"; got != want {
+			t.Errorf("the replays began at %s, want %s", got, want)
+		}
+		isNewTimeline := func(e ports.Event) bool { return strings.Contains(e.Text, "continues on timeline 2") }
+		if notes := lists.Count(replays.Events, isNewTimeline); notes != len(waveVolumes) {
+			t.Errorf("%d servers are reported on a new timeline, want all", notes)
+		}
+	})
 }

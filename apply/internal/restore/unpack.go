@@ -283,4 +283,5 @@ func (r *Runner) stopUnpacking() {
 		r.unpacking.workers.Wait()
 	}
 	r.batchResultsByStepID = map[int]ports.DataRestored{}
+	r.batchTimelines = map[restoredServerKey]*ports.StartedTimeline{}
 }
