@@ -1,11 +1,15 @@
 package apply_test
 
 import (
+	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
@@ -132,5 +136,34 @@ func TestNoScheduleWaitsForACopy(t *testing.T) {
 			t.Errorf("it can't be put there: %v; during the copy it is there: %v, the cluster's lock is free: %v; the run ends with %v", fails, there, free, err)
 		}
 		runtest.ExpectBoth(t, w)
+	}
+}
+
+// observationsToAuthorize returns how often a run observes the cluster to authorize some logins and install a schedule.
+func observationsToAuthorize(t *testing.T, logins int) (count int) {
+	t.Helper()
+	w := freshWorld()
+	p := timed(t, w, "m2")
+	login := p.Steps[0]
+	login.Kind, login.Schedule = document.Authorize, &document.Schedule{Backup: "state", Access: &document.Access{On: "m2"}}
+	p.Steps = append(slices.Repeat([]document.Step{login}, logins), p.Steps...)
+	for i := range p.Steps {
+		p.Steps[i].ID = i + 1
+	}
+	process := w.Process()
+	through := process.Ports()
+	through.Observer = applytest.ObserverFunc(func(ctx context.Context) (*state.State, error) {
+		count++
+		return process.Observe(ctx)
+	})
+	if _, err := apply.Start(t.Context(), through, runtest.Request(p, t.TempDir())); err != nil {
+		t.Fatal(err)
+	}
+	return count
+}
+
+func TestLoginsOfAScheduleShareAnObservation(t *testing.T) {
+	if one, many := observationsToAuthorize(t, 1), observationsToAuthorize(t, 8); many != one {
+		t.Errorf("a run observes %d times with one login, and %d times with eight", one, many)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/step"
@@ -21,6 +22,8 @@ import (
 type Runner struct {
 	*step.SharedRunState
 	Scheduler ports.Scheduler
+
+	accessObservedAt time.Time // accessObservedAt is when the guard of an SSH access step last observed the hosts.
 }
 
 // task holds the state of a running schedule step.
@@ -89,15 +92,26 @@ func (r *Runner) Prepare(ctx context.Context) error {
 // guardScheduleHostIdentity waits for the step's host, and refuses it if it is not the planned machine, because the step stores
 // keys there.
 func guardScheduleHostIdentity(ctx context.Context, t *task) error {
-	err := t.PollHost(ctx, func(ctx context.Context) error {
+	if err := t.awaitHost(ctx); err != nil {
+		return err
+	}
+	return t.checkMachinesAndLocks(ctx, t.Step.Node)
+}
+
+// awaitHost observes the cluster until the step's host answers.
+func (t *task) awaitHost(ctx context.Context) error {
+	return t.PollHost(ctx, func(ctx context.Context) error {
 		_, err := t.installedSchedule(ctx)
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	if list := t.DetectMachineChange(); len(list) > 0 {
-		return t.StalePlanError(list)
+}
+
+// checkMachinesAndLocks refuses the step if a node was seen to be another machine than planned, or a lock is lost.
+func (t *task) checkMachinesAndLocks(ctx context.Context, nodes ...string) error {
+	for _, node := range nodes {
+		if list := t.DetectMachineChangeOf(node); len(list) > 0 {
+			return t.StalePlanError(list)
+		}
 	}
 	return t.Locks.StillHolds(ctx)
 }
@@ -265,13 +279,27 @@ func guardSSHEndpointIdentities(ctx context.Context, t *task) error {
 	if a == nil {
 		return fmt.Errorf("step %d (%s) does not say which login it is for", t.Step.ID, t.Step.Kind)
 	}
-	if err := guardScheduleHostIdentity(ctx, t); err != nil {
-		return err
+	if !t.canReuseAccessObservation() {
+		if err := t.awaitHost(ctx); err != nil {
+			return err
+		}
+		t.runner.accessObservedAt = t.Clock.Now()
 	}
-	if list := t.DetectMachineChangeOf(a.On); len(list) > 0 {
-		return t.StalePlanError(list)
+	return t.checkMachinesAndLocks(ctx, t.Step.Node, a.On)
+}
+
+// accessObservationMaxAge is how long consecutive SSH access steps may share one observation. That is safe because
+// each host checks its machine ID and the run token itself.
+const accessObservationMaxAge = 10 * time.Second
+
+// canReuseAccessObservation reports whether the guard of an SSH access step just before has reached the step's hosts.
+func (t *task) canReuseAccessObservation() bool {
+	if t.Step.ID == 1 || t.IsUnreachable(t.Step.Node) || t.IsUnreachable(t.Step.Schedule.Access.On) {
+		return false
 	}
-	return nil
+	previous := t.Plan.Steps[t.Step.ID-2].Kind
+	isRecent := t.Clock.Now().Before(t.runner.accessObservedAt.Add(accessObservationMaxAge))
+	return isRecent && (previous == document.Authorize || previous == document.Revoke)
 }
 
 func (t *task) changeAccess(
