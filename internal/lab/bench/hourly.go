@@ -53,7 +53,7 @@ func (s *server) measureHours(ctx context.Context, r *report) error {
 		}
 		plain = append(plain, seconds)
 	}
-	r.add(compared("hourly run, 12 files changed", "s", ours.seconds, "`restic backup`", plain, &Bound{Max: 2.5}))
+	r.add(compared("hourly run, 12 files changed", "s", ours.seconds, "`restic backup`", plain, &Bound{Max: 1.5}))
 	return s.reportTraffic(r, ours)
 }
 

@@ -115,7 +115,7 @@ func (s *server) measureManyNodes(ctx context.Context, r *report) error {
 			return err
 		}
 	}
-	r.add(compared(fmt.Sprintf("backup of %d nodes, nothing changed", len(f.nodes)), "s", ours, "restic on all of them at once", other, &Bound{Max: 1.2}),
+	r.add(compared(fmt.Sprintf("backup of %d nodes, nothing changed", len(f.nodes)), "s", ours, "restic on all of them at once", other, &Bound{Max: 0.5}),
 		f.memoryRow("that backup"))
 	perNode := spreadOf(f.processor).Median / float64(len(f.nodes))
 	r.notes = append(r.notes, fmt.Sprintf("requeen, with its ssh and restic, took %.2f s of processor time for each node. For %d nodes that would be %.0f s.", perNode, largestSwarm, perNode*largestSwarm))
@@ -150,7 +150,7 @@ func (s *server) measureSlowLinks(ctx context.Context, r *report) error {
 			return err
 		}
 	}
-	r.add(compared("their recovery until the services run", "s", recoveries, allLinks, links, &Bound{Max: 2.3}))
+	r.add(compared("their recovery until the services run", "s", recoveries, allLinks, links, &Bound{Max: 1.3}))
 	return nil
 }
 

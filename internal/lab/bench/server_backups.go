@@ -46,7 +46,7 @@ func (s *server) measureBackups(ctx context.Context, r *report) error {
 			return err
 		}
 	}
-	r.add(next.rows("its next backup, 1 % changed", &Bound{Max: 1})...)
+	r.add(next.rows("its next backup, 1 % changed", &Bound{Max: 0.5})...)
 	return nil
 }
 
