@@ -84,6 +84,8 @@ var doors = map[string]string{
 
 	"gopkg.in/yaml.v3": "internal/application/compose",
 
+	"github.com/go-json-experiment": "internal/repository",
+
 	"github.com/santhosh-tekuri/jsonschema": "(tests)",
 }
 

@@ -1,13 +1,10 @@
 package repository
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/ed25519"
-	"encoding/json"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -29,13 +26,6 @@ func sign(m state.Backup, key ed25519.PrivateKey) ([]byte, error) {
 	return encodeManifest(m)
 }
 
-// roomForSources returns an empty list with about the capacity for a manifest's sources. Their entries are so large that
-// growing the list would take a quarter of the time for decoding it.
-func roomForSources(manifest []byte) []state.BackupData {
-	const minEntryBytes = 100 // limits what a damaged manifest can allocate
-	return slices.Grow([]state.BackupData(nil), min(bytes.Count(manifest, []byte(`"files":`)), len(manifest)/minEntryBytes))
-}
-
 // decodeManifest reads a manifest. Where verify keys are declared, forged says why
 // its signature does not hold, and what it gives was read out of the bytes that are
 // signed and no others.
@@ -44,14 +34,10 @@ func (r *Repository) decodeManifest(data []byte) (b state.Backup, forged string,
 		b, forged, err = encryption.Verify(data, r.verify)
 	}
 	if isVerified := len(r.verify) > 0 && forged == "" && err == nil; !isVerified {
-		b = state.Backup{Data: roomForSources(data)}
-		if err := cmp.Or(json.Unmarshal(data, &b), err); err != nil {
-			return b, "", err
+		var invalid error
+		if b, invalid = unmarshalManifest(data); invalid != nil || err != nil {
+			return b, "", cmp.Or(invalid, err)
 		}
-		if len(b.Data) == 0 && cap(b.Data) > 0 {
-			b.Data = nil
-		}
-		b.Data = slices.Clip(b.Data)
 	}
 	b.Problem, b.Opening, b.KeptUntil, b.RemovalRefusedAt, b.Pinned = nil, nil, time.Time{}, time.Time{}, nil // of an observation, never of a manifest
 	return b, forged, nil
