@@ -206,20 +206,11 @@ func (u *unread) Unwrap() error { return u.error }
 // read decodes a manifest and compares it with what is there. listShared is called only where the
 // manifest names a shared object.
 func (r *Repository) read(ctx context.Context, id string, there []store.Object, listShared func() ([]store.Object, error)) (state.Backup, error) {
-	data, err := r.readManifestCached(ctx, id, there)
-	if err != nil && !errors.Is(err, repoerr.ErrTooLong) && !errors.Is(err, fs.ErrNotExist) {
-		err = &unread{err}
-	}
+	m, err := r.loadManifest(ctx, id, there)
 	if err != nil {
 		return state.Backup{}, err
 	}
-	b, forged, err := r.decodeManifest(data)
-	if err != nil {
-		return state.Backup{}, err
-	}
-	if err := checkManifest(b, id, r.cluster); err != nil {
-		return state.Backup{}, err
-	}
+	b := m.backupForListing()
 	var shared []store.Object
 	if len(sharedObjects(b.Stored)) > 0 {
 		if shared, err = listShared(); err != nil {
@@ -238,11 +229,11 @@ func (r *Repository) read(ctx context.Context, id string, there []store.Object, 
 		b.Drilled(state.Drill{At: r.clock.Now(), Node: "this machine", Problem: b.Problem.Text, Damaged: true})
 		b.Problem = nil
 	}
-	b.Pinned = r.pinOf(ctx, id, there)
-	b.Migrate()
-	b.IndexSources()
-	if forged != "" {
-		b.Problem = notSigned(forged)
+	if b.Pinned = r.pinOf(ctx, id, there); b.Pinned != nil {
+		b.Migrate()
+	}
+	if m.forged != "" {
+		b.Problem = notSigned(m.forged)
 	}
 	return b, nil
 }

@@ -78,6 +78,8 @@ type Options struct {
 	Cache *BackupMetadataCache
 	// Manifests is shared by the repositories with which one run observes and stores. It may be nil.
 	Manifests *ManifestCache
+	// RereadsManifests reads each manifest from the storage even if Manifests has it, which then saves only the decoding.
+	RereadsManifests bool
 	// Salvage lets readers get past damage. With nil they report it.
 	Salvage *SalvageContext
 	// OnDamage is called when damage is found in a restic repository. It may be nil.

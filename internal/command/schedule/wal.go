@@ -20,6 +20,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/report/advice"
+	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/effects/wal"
@@ -234,7 +235,9 @@ func (s *Runner) checkForGap(ctx context.Context, block *schema.Backup, database
 
 func (s *Runner) listBackupsAndWAL(ctx context.Context, name string) (listed state.Repository, err error) {
 	listed.Name = name
-	repo, err := s.OpenRepository(ctx, *s.Config().Repository(name))
+	options := s.RepositoryOptions(s.Config(), *s.Config().Repository(name), s.JournalRoot())
+	options.Manifests, options.RereadsManifests = &s.ManifestCache, true
+	repo, err := repository.Open(ctx, options)
 	if err != nil {
 		return listed, err
 	}

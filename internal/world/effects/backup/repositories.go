@@ -95,7 +95,7 @@ func (room *Effects) Sweep(ctx context.Context, name string) error {
 
 // PruneSnapshots removes the incremental data that no backup needs.
 func (room *Effects) PruneSnapshots(ctx context.Context, name string, released bool, progress func(ports.StoreProgress)) ([]string, error) {
-	repo, err := room.Reach.OpenRepositoryWith(ctx, name, reach.WithReadBackProgress(progress))
+	repo, err := room.Reach.OpenRepositoryForPruning(ctx, name, reach.WithReadBackProgress(progress))
 	if err != nil {
 		return nil, err
 	}

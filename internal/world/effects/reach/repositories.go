@@ -39,6 +39,17 @@ func (r *Reach) OpenRepositoryForBackup(
 	})
 }
 
+// OpenRepositoryForPruning opens a repository for removing data that no manifest names, with its options adjusted by set.
+// It reads all manifests again, but decodes only those that have changed during the run.
+func (r *Reach) OpenRepositoryForPruning(
+	ctx context.Context, name string, set func(*repository.Options),
+) (*repository.Repository, error) {
+	return r.OpenRepositoryWith(ctx, name, func(o *repository.Options) {
+		o.Manifests, o.RereadsManifests = r.ManifestCache, true
+		set(o)
+	})
+}
+
 // OpenRepositoryWith opens the configured repository with the given name, with its options adjusted by set.
 func (r *Reach) OpenRepositoryWith(
 	ctx context.Context, name string, set func(*repository.Options),
