@@ -25,7 +25,13 @@ func (bh *BackupHistory) ForkOf(s *Source, now time.Time) *state.Fork {
 	if s.IsOldCopy() || s.Durability.IsDisposable() {
 		return nil
 	}
-	return lineage.NewContinuity(bh.Observed, now).ForkOf(s.Node, s.ID())
+	q := forkQuery{node: s.Node, source: s.ID(), now: now}
+	return bh.forks.get(q, func() *state.Fork { return lineage.NewContinuity(bh.Observed, now).ForkOf(q.node, q.source) })
+}
+
+type forkQuery struct {
+	node, source string
+	now          time.Time
 }
 
 // Forks returns the hosts that went back to a snapshot, or have a twin.

@@ -25,6 +25,8 @@ type BackupHistory struct {
 	// choosers has the results of ChooserAt, and locations an index of each backup that BestCopy has searched.
 	choosers  memo[time.Time, restorepoint.Chooser]
 	locations memo[*state.Backup, locationIndex]
+	// forks has the results of ForkOf, each of which takes a lookup in every backup.
+	forks memo[forkQuery, *state.Fork]
 }
 
 func newBackupHistory(cfg *schema.Config, st *state.State, swarmID string) *BackupHistory {
