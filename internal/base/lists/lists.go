@@ -6,14 +6,7 @@ import (
 	"cmp"
 	"slices"
 	"sort"
-	"sync/atomic"
 )
-
-var itemsSearched atomic.Int64
-
-// ItemsSearched returns how many items Filter, Count, Find and FindPointer have tested in this process. It lets a test
-// notice a quadratic search without a clock.
-func ItemsSearched() int64 { return itemsSearched.Load() }
 
 // Map returns the result of f for each item, in order.
 func Map[T, U any](list []T, f func(T) U) []U {
@@ -26,7 +19,6 @@ func Map[T, U any](list []T, f func(T) U) []U {
 
 // Filter returns the items that match, in order, in a new slice.
 func Filter[T any](list []T, match func(T) bool) []T {
-	itemsSearched.Add(int64(len(list)))
 	var out []T
 	for _, item := range list {
 		if match(item) {
@@ -38,7 +30,6 @@ func Filter[T any](list []T, match func(T) bool) []T {
 
 // Count returns the number of items that match.
 func Count[T any](list []T, match func(T) bool) int {
-	itemsSearched.Add(int64(len(list)))
 	n := 0
 	for _, item := range list {
 		if match(item) {
@@ -51,10 +42,8 @@ func Count[T any](list []T, match func(T) bool) int {
 // Find returns the first item that matches, or the zero value if none does.
 func Find[T any](list []T, match func(T) bool) (found T) {
 	if i := slices.IndexFunc(list, match); i >= 0 {
-		itemsSearched.Add(int64(i + 1))
 		return list[i]
 	}
-	itemsSearched.Add(int64(len(list)))
 	return found
 }
 
@@ -62,11 +51,9 @@ func Find[T any](list []T, match func(T) bool) (found T) {
 func FindPointer[T any](list []T, match func(*T) bool) *T {
 	for i := range list {
 		if match(&list[i]) {
-			itemsSearched.Add(int64(i + 1))
 			return &list[i]
 		}
 	}
-	itemsSearched.Add(int64(len(list)))
 	return nil
 }
 

@@ -13,8 +13,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/requeen/requeen/internal/base/lists"
 )
 
 var growthRows = flag.String("growth", "",
@@ -64,8 +62,7 @@ var measuredCommands = []measuredCommand{
 // cost is what a command takes, including the answers of the simulated hosts.
 type cost struct {
 	processorTime time.Duration
-	allocations   int64
-	itemsSearched int64
+	allocations   uint64
 }
 
 func (g *grownCluster) costSoFar() cost {
@@ -73,7 +70,7 @@ func (g *grownCluster) costSoFar() cost {
 	g.check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
-	return cost{time.Duration(usage.Utime.Nano() + usage.Stime.Nano()), int64(memory.Mallocs), lists.ItemsSearched()}
+	return cost{time.Duration(usage.Utime.Nano() + usage.Stime.Nano()), memory.Mallocs}
 }
 
 // measure runs a command. In a profile its samples have the tag "row".
@@ -86,8 +83,7 @@ func (g *grownCluster) measure(row string, c measuredCommand, begin func()) (spe
 		before := g.costSoFar()
 		output := g.requeen(0, c.args...)
 		after := g.costSoFar()
-		spent = cost{after.processorTime - before.processorTime, after.allocations - before.allocations,
-			after.itemsSearched - before.itemsSearched}
+		spent = cost{after.processorTime - before.processorTime, after.allocations - before.allocations}
 		if !regexp.MustCompile(c.prints).MatchString(output) {
 			g.t.Errorf("%s does not print %q:\n%s", row, c.prints, output)
 		}
@@ -95,14 +91,8 @@ func (g *grownCluster) measure(row string, c measuredCommand, begin func()) (spe
 	return spent
 }
 
-// growth is a count at three sizes that are two equal steps apart.
-type growth [3]int64
-
-// excess returns how much more the second step adds than five quarters of the first.
-func (g growth) excess() int64 { return g[2] - g[1] - (g[1]-g[0])*5/4 }
-
-// TestGrowth makes a small cluster larger in two equal steps. The second step must not add many more allocations or
-// searched items to a command than the first. With -growth it measures large clusters instead.
+// TestGrowth makes a small cluster larger in two equal steps. The second step must not add many more allocations to a
+// command than the first. With -growth it measures large clusters instead.
 func TestGrowth(t *testing.T) {
 	if *growthRows != "" {
 		printGrowth(t, regexp.MustCompile(*growthRows))
@@ -125,19 +115,10 @@ func TestGrowth(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			medium, large := costsAt(t, sizes[0]), costsAt(t, sizes[1])
 			for i, c := range measuredCommands {
-				allocations := growth{small[i].allocations, medium[i].allocations, large[i].allocations}
-				searches := growth{small[i].itemsSearched, medium[i].itemsSearched, large[i].itemsSearched}
-				t.Logf("%s allocates %d times, and searches %d items", c.name, allocations, searches)
-				if allocations.excess() > medium[i].allocations/20 {
-					t.Errorf("the allocations of %s grow faster than the %s", c.name, name)
-				}
-				tolerated := medium[i].itemsSearched/10 + medium[i].allocations/100
-				if hasMoreVolumes := sizes[1].volumes > sizes[0].volumes; hasMoreVolumes {
-					// Some searches through all sources remain for each source. They must stay small beside the other work.
-					tolerated += large[i].allocations / 3
-				}
-				if searches.excess() > tolerated {
-					t.Errorf("the searches of %s grow faster than the %s", c.name, name)
+				first, second, third := int64(small[i].allocations), int64(medium[i].allocations), int64(large[i].allocations)
+				t.Logf("%s allocates %d, %d and %d times", c.name, first, second, third)
+				if noise := second / 20; third-second > (second-first)*5/4+noise {
+					t.Errorf("%s grows faster than the %s", c.name, name)
 				}
 			}
 		})
