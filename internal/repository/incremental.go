@@ -22,6 +22,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
 // Each node has a restic repository in <cluster>.restic/, named node-<name>.<password fingerprint>.<ID>. Instead of
@@ -180,6 +181,8 @@ type NodeResticRepository struct {
 	newNamePrefix string // the prefix of the name that a new restic repository gets
 	resticName    string
 	restic        restic.Repository
+	// repeatsParent reports that the last composed snapshot has the same trees as the snapshot ParentSnapshotID.
+	repeatsParent bool
 }
 
 // OpenOrCreateNodeRestic opens the newest usable restic repository that has the node's password, or creates one. An existing
@@ -266,10 +269,18 @@ func StreamFileName(d state.BackupData) string {
 	return restic.StreamFileName
 }
 
+// FolderDigests returns the digests of the entries in the given top-level folders of a snapshot.
+func (in *NodeResticRepository) FolderDigests(
+	ctx context.Context, snapshot string, folders []string,
+) ([]changes.Digest, error) {
+	return in.restic.FolderDigests(ctx, snapshot, folders)
+}
+
 // ComposeSnapshot assembles a new snapshot from parts of existing ones, as c describes. It records any damage that it finds.
 func (in *NodeResticRepository) ComposeSnapshot(ctx context.Context, c *restic.Composition) (state.Snapshot, error) {
 	in.restic.FileCache = new(restic.FileCache)
 	added, err := in.restic.ComposeSnapshot(ctx, c)
+	in.repeatsParent = slices.Contains(c.RepeatedSnapshotIDs, in.ParentSnapshotID)
 	return in.singleAddedSnapshot(added, in.recordIfDamage(ctx, err))
 }
 
@@ -291,8 +302,12 @@ func (in *NodeResticRepository) PutUncommittedSnapshot(
 	ctx context.Context, id string, s state.Snapshot,
 ) (state.StoredObject, error) {
 	store.RefreshCachedListing(ctx, in.repo.store, in.restic.Prefix)
-	err := in.recordIfDamage(ctx, in.restic.CheckSnapshotStructure(ctx, s.ID))
-	in.restic.FileCache = nil
+	check := in.restic.CheckSnapshotStructure
+	if in.repeatsParent {
+		check = in.restic.CheckRepeatedSnapshot
+	}
+	err := in.recordIfDamage(ctx, check(ctx, s.ID))
+	in.restic.FileCache, in.repeatsParent = nil, false
 	if err != nil {
 		return state.StoredObject{}, in.repo.wrapResticError("checking the new snapshot of "+in.node, err)
 	}

@@ -62,12 +62,20 @@ func (e RecentUndamagedBackups) BestParentSnapshotID(sources []state.BackupData)
 	return parent
 }
 
-// DatabasesInSnapshot returns the databases that a recent backup lists for its copy of a source in a snapshot.
-func (e RecentUndamagedBackups) DatabasesInSnapshot(snapshotID, source string) []state.Database {
+// SourceInSnapshot returns a recent backup's record of its copy of a source in a snapshot, or nil if there is none.
+func (e RecentUndamagedBackups) SourceInSnapshot(snapshotID, source string) *state.BackupData {
 	for _, b := range e.backups {
 		if held := b.Source(source); held != nil && snapshotID != "" && b.SnapshotOf(*held).ID == snapshotID {
-			return held.Databases
+			return held
 		}
+	}
+	return nil
+}
+
+// DatabasesInSnapshot returns the databases that a recent backup lists for its copy of a source in a snapshot.
+func (e RecentUndamagedBackups) DatabasesInSnapshot(snapshotID, source string) []state.Database {
+	if held := e.SourceInSnapshot(snapshotID, source); held != nil {
+		return held.Databases
 	}
 	return nil
 }

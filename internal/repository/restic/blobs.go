@@ -121,9 +121,12 @@ type blobLocation struct {
 	indexBlob
 }
 
-// readVerifiedFile returns a repository file, and adds it to the cache r.FileCache. It returns an ErrDamaged if the
-// file's SHA-256 differs from its name.
+// readVerifiedFile returns a repository file from the cache r.FileCache, or reads it and adds it there. It returns an
+// ErrDamaged if the file's SHA-256 differs from its name.
 func (r Repository) readVerifiedFile(ctx context.Context, dir, id string) ([]byte, error) {
+	if content := r.FileCache.lookup(r.fileKey(dir, id)); content != nil {
+		return content, nil
+	}
 	content, err := store.ReadAll(ctx, r.Store, r.fileKey(dir, id), maxInMemoryFileBytes)
 	if err == nil && contentID(content) != id {
 		err = fmt.Errorf("%w: %s/%s does not match its checksum", ErrDamaged, dir, id)

@@ -44,6 +44,9 @@ type Composition struct {
 	// ChangedFilesSnapshotID is the ID of the snapshot that holds the copies of changed files to which Folder.OverridingEntries
 	// refer, or "" if there is none. A copy whose name has no directory is in ChangedFilesDir.
 	ChangedFilesSnapshotID string
+
+	// RepeatedSnapshotIDs is set by Compose to the folders' snapshots that have the same trees as the new one.
+	RepeatedSnapshotIDs []string
 }
 
 // ChangedFilesDir is the snapshot directory that holds the copies of files that changed while restic was reading them.
@@ -110,6 +113,11 @@ func (w *snapshotComposer) compose(ctx context.Context, c *Composition) (err err
 	if err != nil {
 		return err
 	}
+	for snapshot, root := range w.rootsBySnapshotID {
+		if contentID(root.treeJSON()) == id {
+			c.RepeatedSnapshotIDs = append(c.RepeatedSnapshotIDs, snapshot)
+		}
+	}
 	// Strings and a time always encode.
 	text, _ := json.Marshal(snapshotFile{Time: c.Time, Tree: id, Paths: []string{"/"}, Hostname: c.Host})
 	return w.writeEncryptedJSON(ctx, snapshotsDir, text)
@@ -163,17 +171,23 @@ type snapshotFile struct {
 	Hostname string    `json:"hostname,omitempty"`
 }
 
+// readRootTreeID returns the ID of a snapshot's root tree.
+func (t *treeStore) readRootTreeID(ctx context.Context, snapshot string) (string, error) {
+	var file snapshotFile
+	text, err := t.readEncryptedJSON(ctx, snapshotsDir, snapshot)
+	if err == nil {
+		err = json.Unmarshal(text, &file)
+	}
+	return file.Tree, err
+}
+
 // readTopLevelDirectory returns the top-level directory name of a snapshot, or the snapshot's root if name is "". A
 // missing directory is returned as an empty one.
 func (w *snapshotComposer) readTopLevelDirectory(ctx context.Context, snapshot, name string) (directory, error) {
 	if w.rootsBySnapshotID[snapshot] == nil {
-		var file snapshotFile
-		text, err := w.readEncryptedJSON(ctx, snapshotsDir, snapshot)
+		root, err := w.readRootTreeID(ctx, snapshot)
 		if err == nil {
-			err = json.Unmarshal(text, &file)
-		}
-		if err == nil {
-			w.rootsBySnapshotID[snapshot], err = w.readDirectory(ctx, file.Tree)
+			w.rootsBySnapshotID[snapshot], err = w.readDirectory(ctx, root)
 		}
 		if err != nil {
 			return nil, err

@@ -27,7 +27,8 @@ import (
 //
 //  1. The helper records the state of each tree's files. Small streams are written to the host's disk, and each of
 //     the others is piped into its own restic process.
-//  2. One restic process reads all trees and the small streams, while the applications keep running.
+//  2. One restic process reads all trees and the small streams, while the applications keep running. It is not
+//     started if an earlier snapshot holds them all unchanged (batch_unchanged.go).
 //  3. The helper copies the files that have changed in the meantime (pause_group.go). A second restic process reads
 //     these copies, and the WAL of each PostgreSQL server (postgresql.go).
 //  4. The results are combined into one snapshot, together with the images that earlier backups already contain.
@@ -93,6 +94,8 @@ type batchItem struct {
 	individuallyMountedSQLite foundDatabase
 	// observedAt is the host's time just before the helper recorded the state of the files.
 	observedAt time.Time
+	// summary describes the files as the helper first recorded them.
+	summary changes.Summary
 	// parentSnapshotID is the snapshot from which restic has taken the unchanged files, or "".
 	parentSnapshotID string
 	// fileStats holds the file statistics from the helper's most recent walk.
@@ -313,6 +316,7 @@ func (b *snapshotBatch) startTrackingChanges(
 	}
 	it.isReadFileByFile = true
 	it.observedAt = a.Observed.At
+	it.summary = a.Observed.Summary
 	it.snapshotFolder.RequiredEntryName = path.Base(a.Observed.Path)
 	it.result.Apart = a.Observed.Apart
 	d.File = a.Observed.IsFile

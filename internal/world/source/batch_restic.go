@@ -22,6 +22,14 @@ func (b *snapshotBatch) runResticOnSources(ctx context.Context) error {
 	if len(waiting) == 0 {
 		return nil
 	}
+	waitingSources := lists.Map(waiting, func(it *batchItem) state.BackupData { return it.req.Source })
+	parent := b.earlierBackups.BestParentSnapshotID(waitingSources)
+	if b.isUnchangedSinceSnapshot(ctx, waiting, parent) {
+		for _, it := range waiting {
+			it.snapshotFolder.SourceSnapshotID, it.parentSnapshotID = parent, parent
+		}
+		return nil
+	}
 	b.reportTotalBytesIfLastBatch(waiting)
 	laidOut, err := b.helper.call(ctx, helperRequest{LayOut: folderNames(waiting)})
 	if err != nil {
@@ -30,8 +38,6 @@ func (b *snapshotBatch) runResticOnSources(ctx context.Context) error {
 	for _, it := range waiting {
 		it.walOwnerFolders = laidOut.WithoutWAL[it.snapshotFolder.Name]
 	}
-	waitingSources := lists.Map(waiting, func(it *batchItem) state.BackupData { return it.req.Source })
-	parent := b.earlierBackups.BestParentSnapshotID(waitingSources)
 	// An open PostgreSQL backup can't build on the snapshot of an interrupted run, because that snapshot does not mark
 	// the files that changed during the run.
 	if len(b.itemsWithPostgresBackup()) == 0 {

@@ -138,6 +138,7 @@ type sourceObservation struct {
 	At                     time.Time // At is the host's time just before the walk.
 	Apart, SQLite, Markers []string
 	Size                   changes.Size
+	Summary                changes.Summary
 	Census                 *fileStats
 }
 

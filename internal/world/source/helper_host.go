@@ -257,6 +257,7 @@ func (h *helperServer) startTrackingChanges(ctx context.Context, q observeReques
 	o.IsFile = t.IsFile()
 	o.Apart = place.SkippedDirs
 	o.Size = t.Size
+	o.Summary = t.Summary
 	o.Census = own.statsCounter.finishWalk(t.Path)
 	own.ChangeTracker = t
 	h.mu.Lock()

@@ -54,6 +54,8 @@ type Size struct {
 type ChangeTracker struct {
 	Source
 	Size // Size is the source's size at the most recent walk.
+	// Summary describes the source's entries at the baseline.
+	Summary Summary
 	// MountedSQLite is set if the source is a single SQLite file whose write-ahead log is inside a container. The
 	// caller sets it before calling CompareAndCopyChanges.
 	MountedSQLite MountedSQLiteFile
@@ -201,6 +203,7 @@ func (t *ChangeTracker) addToBaseline(l directoryListing) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.baselineByDirPath[l.path] = d
+	t.addToSummary(l)
 }
 
 // isLogFileName reports whether a file name looks like that of a log file. Names such as 000012.log do not count,
