@@ -56,3 +56,40 @@ func TestMemoryDecidesHowManyNodesAreRead(t *testing.T) {
 		})
 	}
 }
+
+// slowChecks takes a second to check the earlier data of each node.
+type slowChecks struct {
+	*applytest.Process
+	began   time.Time
+	lastEnd atomic.Int64
+}
+
+func (s *slowChecks) ReadShare(context.Context, string, string, func(ports.StoreProgress)) error {
+	time.Sleep(time.Second)
+	s.lastEnd.Store(int64(time.Since(s.began)))
+	return nil
+}
+
+func TestEarlierDataOfSeveralNodesIsCheckedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, p := runtest.WithData(nil)
+		reading := p.Steps[1].Data
+		reading.Sources = nil
+		for i := 1; i <= 8; i++ {
+			node := fmt.Sprint("w", i)
+			w.AddWorker(node)
+			reading.Sources = append(reading.Sources, document.DataSource{
+				Kind: "volume", Name: node, Node: node, Volume: "local", TimeoutSeconds: 600, Incremental: true,
+			})
+		}
+		checks := &slowChecks{Process: w.Process(), began: time.Now()}
+		through := checks.Ports()
+		through.Data = checks
+		if _, err := apply.Start(t.Context(), through, runtest.Request(p, t.TempDir())); err != nil {
+			t.Fatal(err)
+		}
+		if have := time.Duration(checks.lastEnd.Load()); have != 2*time.Second {
+			t.Errorf("the checks of eight nodes took %s, want 2s", have)
+		}
+	})
+}

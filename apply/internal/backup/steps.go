@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/meter"
@@ -10,6 +11,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/scaling"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
@@ -164,34 +166,52 @@ func (r *Runner) CheckEarlierSnapshots(ctx context.Context) {
 	if slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool { return s.Quick }) { // somebody waits for a quick backup
 		return
 	}
-	isRead := map[[2]string]bool{}
+	var checks []snapshotCheck
+	isListed := map[[2]string]bool{}
 	for _, s := range r.Plan.Steps {
 		if s.Kind != document.ArchiveData || r.Journal.Done(s.ID) {
 			continue
 		}
 		for _, d := range s.Data.Sources {
-			if key := [2]string{s.Repository, d.Node}; d.Incremental && !isRead[key] {
-				isRead[key] = true
-				r.checkNodeSnapshots(ctx, s, d.Node)
+			if key := [2]string{s.Repository, d.Node}; d.Incremental && !isListed[key] {
+				isListed[key] = true
+				checks = append(checks, snapshotCheck{s, d.Node})
 			}
+		}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r.Locks.WhileLocked(ctx, cancel)
+	var mu sync.Mutex // The run's state is not safe for concurrent use.
+	cancelIfStopRequested := func(ports.StoreProgress) {
+		mu.Lock()
+		defer mu.Unlock()
+		if r.IsStopRequested() {
+			cancel()
+		}
+	}
+	failures := parallel.Map(checks, maxConcurrentSnapshotChecks, func(c snapshotCheck) error {
+		if err := r.Data.ReadShare(ctx, c.step.Repository, c.node, cancelIfStopRequested); ctx.Err() == nil {
+			return err
+		}
+		return nil
+	})
+	for i, c := range checks {
+		if failures[i] != nil {
+			r.Note(c.step, "the earlier data of %s could not be checked: %s", c.node, runerr.OneText(failures[i]))
 		}
 	}
 }
 
-// checkNodeSnapshots checks the incremental data that the step's repository already holds for one node.
-func (r *Runner) checkNodeSnapshots(ctx context.Context, s document.Step, node string) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	r.Locks.WhileLocked(ctx, cancel)
-	err := r.Data.ReadShare(ctx, s.Repository, node, func(ports.StoreProgress) {
-		if r.IsStopRequested() {
-			cancel()
-		}
-	})
-	if err != nil && ctx.Err() == nil {
-		r.Note(s, "the earlier data of %s could not be checked: %s", node, runerr.OneText(err))
-	}
+// snapshotCheck is the check of the incremental data that a step's repository already holds for one node.
+type snapshotCheck struct {
+	step document.Step
+	node string
 }
+
+// maxConcurrentSnapshotChecks is the number of nodes whose data is checked at once. Each check has its own connection
+// to the storage, and an SFTP server may turn away more than ten simultaneous logins.
+const maxConcurrentSnapshotChecks = 4
 
 // failedUploadSearchTimeout limits the search of one repository for the leftovers of failed backups.
 const failedUploadSearchTimeout = 2 * time.Minute
