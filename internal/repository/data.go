@@ -1,10 +1,12 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
@@ -72,9 +74,10 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 			return nil, repoerr.Failed(r.url, "reading "+o.Name+" of backup "+id+" back failed",
 				"The backup does not exist", "check read access to the repository, then run the command again", err)
 		}
-		if err := r.verifyUncommittedSnapshot(ctx, o); err != nil {
-			return nil, err
-		}
+	}
+	verify := func(o state.StoredObject) error { return r.verifyUncommittedSnapshot(ctx, o) }
+	if err := cmp.Or(parallel.Map(ahead, store.MaxConcurrentReads, verify)...); err != nil {
+		return nil, err
 	}
 	return w, nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/restic"
@@ -293,16 +294,16 @@ func (r *Repository) retireIfOldUnderRetention(ctx context.Context, repo restic.
 // clearUploadingMarks removes restic.MarkUploading from the restic repositories of stored, once a manifest refers to
 // their snapshots. A marker that can't be removed only delays pruning.
 func (r *Repository) clearUploadingMarks(ctx context.Context, stored []state.StoredObject) {
-	for _, o := range stored {
-		if o.InRestic() {
-			repo := r.resticRepository(o.Snapshot.Repository, "")
-			// Deleting a marker that does not exist would leave a delete marker in a versioned bucket.
-			if marks, err := repo.Marks(ctx); err == nil && !marks.Has(restic.MarkUploading) {
-				continue
-			}
-			if err := repo.ClearMark(ctx, restic.MarkUploading); err != nil {
-				r.retireIfOldUnderRetention(ctx, repo, err)
-			}
+	resticName := func(o state.StoredObject) string { return o.Snapshot.Repository }
+	names := lists.SortedUnique(lists.Map(lists.Filter(stored, state.StoredObject.InRestic), resticName))
+	parallel.Each(names, store.MaxConcurrentReads, func(name string) {
+		repo := r.resticRepository(name, "")
+		// Deleting a marker that does not exist would leave a delete marker in a versioned bucket.
+		if marks, err := repo.Marks(ctx); err == nil && !marks.Has(restic.MarkUploading) {
+			return
 		}
-	}
+		if err := repo.ClearMark(ctx, restic.MarkUploading); err != nil {
+			r.retireIfOldUnderRetention(ctx, repo, err)
+		}
+	})
 }
