@@ -63,6 +63,9 @@ func (c *Commands) check(
 		options.DataIDsWithAbandonedCopies, options.UpdateLastApplyEntry = progress.DataIDsWithAbandonedCopies(),
 			c.lastApplyRecordUpdater(progress, runErr)
 	}
+	if runErr == nil {
+		ctx = progress.WithProbeReuseIfHostsUnchanged(ctx)
+	}
 	checked := c.runner.HealthChecker.Check(ctx, progress, options)
 	progress.Known = checked.Known
 	if interrupt.IsInterruptError(checked.Err) && runErr == nil {

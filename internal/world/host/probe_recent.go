@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -56,6 +57,21 @@ func (p *hostProbeOutput) isReusable(ctx context.Context, args []string) bool {
 		maxAge = maxCachedWorkerProbeAge
 	}
 	return time.Since(p.ended) < maxAge
+}
+
+// historyLinePattern matches the line of a probe's output that has the host's history.
+var historyLinePattern = regexp.MustCompile(`(?m)^history=.*$`)
+
+// withHistory returns a copy of the output, of the same age, that has a cluster's new history. It returns nil if p is
+// nil, or is the probe for another cluster.
+func (p *hostProbeOutput) withHistory(cluster, history string) *hostProbeOutput {
+	const clusterArgument = 3
+	if p == nil || p.args[clusterArgument] != cluster {
+		return nil
+	}
+	updated := *p
+	updated.text = historyLinePattern.ReplaceAllLiteralString(p.text, "history="+strings.Join(strings.Fields(history), " "))
+	return &updated
 }
 
 // runOrReuseProbe runs the probe script on the host and caches its output. It returns the cached output instead if ctx allows.

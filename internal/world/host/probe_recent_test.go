@@ -6,6 +6,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestRecentProbeIsReusedOnlyWhereAllowed(t *testing.T) {
@@ -35,4 +36,29 @@ func TestRecentProbeIsReusedOnlyWhereAllowed(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(recent, "after a removal", "after a removal")
+}
+
+func TestARecordedRunUpdatesTheRecentProbe(t *testing.T) {
+	f := newFakeHost(t)
+	recent, options := WithCachedProbes(t.Context()), ProbeOptions{DataRoot: f.path("docker"), Cluster: "prod"}
+	write(t, f.path("docker/swarm/docker-state.json"), "probed", 0o600)
+	if _, err := f.host.Probe(recent, options); err != nil {
+		t.Fatal(err)
+	}
+	write(t, f.path("docker/swarm/docker-state.json"), "probed again", 0o600)
+	for _, c := range []struct{ cluster, stateFile string }{{"prod", "probed"}, {"other", "probed again"}} {
+		if _, err := f.host.RecordRun(recent, c.cluster, "of-"+c.cluster, time.Now()); err != nil {
+			t.Fatal(err)
+		}
+		if last := f.host.lastProbe.Load(); last != nil {
+			last.ended = time.Now() // however slow this machine is
+		}
+		facts, err := f.host.Probe(recent, options)
+		if err != nil || string(facts.StateFile) != c.stateFile {
+			t.Fatalf("after a run of %s, the probe reports %q: %v", c.cluster, facts.StateFile, err)
+		}
+		if history := facts.Host.History; history == nil || len(history.Runs) != 1 || history.Runs[0].ID != "of-prod" {
+			t.Errorf("after a run of %s, the history is %+v", c.cluster, history)
+		}
+	}
 }

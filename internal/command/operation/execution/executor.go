@@ -153,12 +153,23 @@ func (e *Executor) RecheckAwaitedServices(ctx context.Context, known observation
 
 // WithProbeReuseIfHostsUnchanged returns a context that lets a plan reuse the hosts' recent probes, if its steps change no host.
 func WithProbeReuseIfHostsUnchanged(ctx context.Context, p *document.Plan) context.Context {
-	changesHost := func(s document.Step) bool {
-		onlyReads := s.Kind == document.ArchiveData || s.Kind == document.Verify || s.Live
-		return !onlyReads && !s.OnRepository()
-	}
 	if slices.ContainsFunc(p.Steps, changesHost) {
 		return ctx
 	}
 	return host.WithCachedWorkerProbes(ctx)
+}
+
+// WithProbeReuseIfHostsUnchanged returns a context that reuses the hosts' recent probes, if the command has run plans,
+// and none of their steps changes a host.
+func (p Progress) WithProbeReuseIfHostsUnchanged(ctx context.Context) context.Context {
+	mayHaveChangedHost := func(run Run) bool { return run.Plan == nil || slices.ContainsFunc(run.Plan.Steps, changesHost) }
+	if len(p.Runs) == 0 || slices.ContainsFunc(p.Runs, mayHaveChangedHost) {
+		return ctx
+	}
+	return host.WithCachedWorkerProbes(ctx)
+}
+
+func changesHost(s document.Step) bool {
+	onlyReads := s.Kind == document.ArchiveData || s.Kind == document.Verify || s.Live
+	return !onlyReads && !s.OnRepository()
 }
