@@ -30,8 +30,6 @@ type Applications interface {
 	// existing image. After an error it returns the results of the loads that have finished. progress gets the index of
 	// the current load.
 	LoadImages(ctx context.Context, loads []ImageLoad, progress func(int, StoreProgress)) ([]ImageLoaded, error)
-	// StageImages is like LoadImages, but sets no tag. It may leave out images, which LoadImages or LoadImage transfers.
-	StageImages(ctx context.Context, loads []ImageLoad, progress func(int, StoreProgress)) error
 
 	// Connect attaches a service or a container to a network, unless it is already attached. For a container, s names
 	// its node.

@@ -50,9 +50,6 @@ func guardImageLoad(ctx context.Context, t *task) error {
 func loadImage(ctx context.Context, t *task) error {
 	if t.Plan.Recovery != nil {
 		t.startBackgroundUnpack(ctx)
-		if err := t.awaitStagedImages(ctx); err != nil {
-			return err
-		}
 		t.prefetchImages(ctx)
 	}
 	err := t.loadAndProtectImageOnNodes(ctx, t.runner.Applications.LoadImage, t.finalTag)
@@ -229,29 +226,49 @@ func (t *task) prefetchImages(ctx context.Context) {
 	if t.Step.ID <= t.runner.lastImagePrefetchStepID {
 		return
 	}
-	steps := leadingImageSteps(t.Plan.Steps[t.Step.ID-1:])
-	t.runner.lastImagePrefetchStepID = t.Step.ID + len(steps) - 1
-	batches := t.runner.imageBatchesByNode(steps)
+	parts, loads := map[string][]meter.SourceTransferKey{}, map[string][]ports.ImageLoad{} // by node
+	for _, s := range t.Plan.Steps[t.Step.ID-1:] {
+		if s.Kind != document.LoadImage || s.Repository != t.Step.Repository || s.DataRestore.Replace {
+			break
+		}
+		t.runner.lastImagePrefetchStepID = s.ID
+		isSkipped := t.Journal.Done(s.ID) || t.Progress.ByStep[s.ID].Met || t.Progress.LeftBehind(s)
+		for _, node := range append([]string{s.Node}, s.With...) {
+			if !isSkipped && !t.IsUnreachable(node) && len(t.DetectMachineChangeOf(node)) == 0 {
+				parts[node] = append(parts[node], meterPart(s, node))
+				loads[node] = append(loads[node], t.runner.task(s).imageLoadRequest(node))
+			}
+		}
+	}
 	t.runner.prefetchedImages = map[meter.SourceTransferKey]ports.ImageLoaded{}
 	m := t.runner.progressMeter()
 	report := t.RestoreProgressReporter("images", m)
 	var mu sync.Mutex
-	parallel.Each(slices.Sorted(maps.Keys(batches)), t.runner.maxConcurrentNodes(), func(node string) {
+	parallel.Each(slices.Sorted(maps.Keys(loads)), t.runner.maxConcurrentNodes(), func(node string) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		b := batches[node]
-		loaded := b.transfer(ctx, m, t.runner.Applications.LoadImages, func(i int, p ports.StoreProgress) {
-			mu.Lock()
-			defer mu.Unlock()
-			if report(p); b.parts[i].StepID != t.Step.ID && t.IsStopRequested() {
-				cancel()
-			}
-		})
-		t.protectPrefetchedImages(ctx, b.loads, loaded)
+		current, transfer := -1, m.NewTransfer("")
+		loaded, _ := step.WithIdleTimeout(ctx, t.Step.Timeout(),
+			func(ctx context.Context, moved func()) ([]ports.ImageLoaded, error) {
+				return t.runner.Applications.LoadImages(ctx, loads[node], func(i int, p ports.StoreProgress) {
+					mu.Lock()
+					defer mu.Unlock()
+					if i > current {
+						transfer.FinishAllPartsExcept()
+						current, transfer = i, m.NewTransfer(parts[node][i].Source, parts[node][i])
+					}
+					transfer.WrapProgress(report)(p)
+					if moved(); parts[node][i].StepID != t.Step.ID && t.IsStopRequested() {
+						cancel()
+					}
+				})
+			})
+		t.protectPrefetchedImages(ctx, loads[node], loaded)
 		mu.Lock()
 		defer mu.Unlock()
+		transfer.FinishAllPartsExcept()
 		for i, l := range loaded {
-			t.runner.prefetchedImages[b.parts[i]] = l
+			t.runner.prefetchedImages[parts[node][i]] = l
 		}
 	})
 }

@@ -15,8 +15,8 @@ import (
 )
 
 // A recovery spends most of its time waiting for the swarm: for its state, for probes of the old managers, and for
-// joins. Meanwhile the new hosts prefetch their data and images. The data is only staged next to its empty targets, and
-// the images have no tags, until the steps that follow the probes put them in place.
+// joins. Meanwhile the new hosts prefetch their data. The data is only staged next to its empty targets, until the
+// steps that follow the probes move it into place.
 
 // StartHelperProgramUploads starts uploading requeen's helper program in the background, to the nodes whose data a recovery
 // restores.
@@ -59,7 +59,7 @@ func (r *Runner) StartPrefetchToNewHosts(ctx context.Context, next document.Step
 		return
 	}
 	steps := r.Plan.Steps[next.ID-1:]
-	if !slices.ContainsFunc(steps, document.Step.RestoresSource) {
+	if len(volumeSteps(steps)) == 0 {
 		return
 	}
 	awaitsManager := slices.ContainsFunc(steps, func(s document.Step) bool {
@@ -69,25 +69,20 @@ func (r *Runner) StartPrefetchToNewHosts(ctx context.Context, next document.Step
 	if awaitsManager && slices.ContainsFunc(r.LatestObservation.Hosts, isOperatorsManager) {
 		return
 	}
-	mayReceive := func(node string, transfers []document.Step) bool {
-		mayUseLink := !awaitsManager || r.joinsAsWorker(node)
-		hasFreeSpace := node != r.Plan.Recovery.Node || r.mayFitDataAndSwarmState(node, transfers)
-		return mayUseLink && hasFreeSpace && r.isNewHost(next, node)
-	}
 	r.startUnpackOnNodes(ctx, r.Plan.Recovery.ID, steps, func(ofNode []document.Step) bool {
-		return mayReceive(ofNode[0].Node, ofNode) && !slices.ContainsFunc(ofNode, r.mayTargetBeInUse)
-	})
-	r.startStagingImages(ctx, steps, func(node string, images []document.Step) bool {
-		data := lists.Filter(volumeSteps(steps), func(s document.Step) bool { return s.Node == node })
-		return mayReceive(node, slices.Concat(images, data))
+		node := ofNode[0].Node
+		mayUseLink := !awaitsManager || r.joinsAsWorker(node)
+		hasEmptyTargets := r.isOnNewHost(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayTargetBeInUse)
+		hasFreeSpace := node != r.Plan.Recovery.Node || r.mayFitDataAndSwarmState(ofNode)
+		return mayUseLink && hasEmptyTargets && hasFreeSpace
 	})
 	r.unpacking.isUnclaimedPrefetch = true
 }
 
 // mayFitDataAndSwarmState reports whether a node has enough free space for the steps' data and for the swarm that is to
 // start there. It returns true if the free space is unknown.
-func (r *Runner) mayFitDataAndSwarmState(node string, ofNode []document.Step) bool {
-	free, isKnown := r.LastObservedHost(node).SwarmDir.RootRoom()
+func (r *Runner) mayFitDataAndSwarmState(ofNode []document.Step) bool {
+	free, isKnown := r.LastObservedHost(ofNode[0].Node).SwarmDir.RootRoom()
 	for _, s := range ofNode {
 		free -= s.DataRestore.Bytes
 	}
@@ -97,7 +92,7 @@ func (r *Runner) mayFitDataAndSwarmState(node string, ofNode []document.Step) bo
 // CancelPrefetches cancels the prefetches to free the network, and reports whether any may have been running. The next
 // step starts them again.
 func (r *Runner) CancelPrefetches() bool {
-	hasBegun := r.unpacking != nil && len(r.unpacking.batchByStepID)+len(r.unpacking.imagesStagedByNode) > 0
+	hasBegun := r.unpacking != nil && len(r.unpacking.batchByStepID) > 0
 	if hasBegun {
 		r.StopTransfers()
 		r.unpacking = nil
@@ -111,10 +106,10 @@ func (r *Runner) joinsAsWorker(node string) bool {
 	})
 }
 
-// isNewHost reports whether a node's host was in no swarm when the plan was made, and is still the same machine.
-func (r *Runner) isNewHost(next document.Step, node string) bool {
-	isNew := func(h document.HostPrint) bool { return h.Name == node && h.NodeID == "" }
-	return slices.ContainsFunc(r.Plan.Fingerprint.Hosts, isNew) && len(r.task(next).DetectMachineChangeOf(node)) == 0
+// isOnNewHost reports whether a step's host was in no swarm when the plan was made, and is still the same machine.
+func (r *Runner) isOnNewHost(s document.Step) bool {
+	isNew := func(h document.HostPrint) bool { return h.Name == s.Node && h.NodeID == "" }
+	return slices.ContainsFunc(r.Plan.Fingerprint.Hosts, isNew) && len(r.task(s).DetectMachineChange()) == 0
 }
 
 // mayTargetBeInUse reports whether a step's target is not known to be empty, or may still be used by the old swarm

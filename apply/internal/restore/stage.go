@@ -79,7 +79,7 @@ func (t *task) stageOrVerifyData(ctx context.Context) error {
 		}
 		t.startBackgroundUnpack(ctx)
 		if w := t.runner.unpacking.batchByStepID[t.Step.ID]; w != nil {
-			if err := t.awaitBackgroundTransfer(call, w.done, report); err != nil {
+			if err := t.awaitUnpacked(call, w, report); err != nil {
 				return struct{}{}, err
 			}
 		}

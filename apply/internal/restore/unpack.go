@@ -36,8 +36,6 @@ type backgroundUnpack struct {
 	batchByStepID map[int]*unpackBatch // batchByStepID maps each step ID to its batch.
 	startedNodes  map[string]bool      // startedNodes marks the nodes whose transfers have begun.
 	semaphore     chan struct{}        // semaphore limits the number of concurrent batches.
-	// imagesStagedByNode holds a channel for each node that gets images ahead of their steps. It is closed afterwards.
-	imagesStagedByNode map[string]chan struct{}
 	// isUnclaimedPrefetch is set if StartPrefetchToNewHosts began the transfers, and no step has needed them yet.
 	isUnclaimedPrefetch bool
 	transferredBytes    atomic.Int64 // transferredBytes counts the bytes of all transfers.
@@ -81,8 +79,6 @@ func (r *Runner) startUnpackOnNodes(
 			batchByStepID: map[int]*unpackBatch{},
 			startedNodes:  map[string]bool{},
 			semaphore:     make(chan struct{}, r.maxConcurrentNodes()),
-
-			imagesStagedByNode: map[string]chan struct{}{},
 		}
 	}
 	u := r.unpacking
@@ -206,7 +202,7 @@ func (t *task) moveBatchIntoPlace(ctx context.Context, report func(ports.StorePr
 	if w == nil {
 		return nil
 	}
-	if err := t.awaitBackgroundTransfer(ctx, w.done, report); err != nil {
+	if err := t.awaitUnpacked(ctx, w, report); err != nil {
 		return err
 	}
 	if t.IsStopRequested() {
@@ -246,13 +242,13 @@ func (t *task) moveBatchIntoPlace(ctx context.Context, report func(ports.StorePr
 	return nil
 }
 
-func (t *task) awaitBackgroundTransfer(ctx context.Context, done <-chan struct{}, report func(ports.StoreProgress)) error {
+func (t *task) awaitUnpacked(ctx context.Context, w *unpackBatch, report func(ports.StoreProgress)) error {
 	u := t.runner.unpacking
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for reported := u.progressReportCount.Load(); ; {
 		select {
-		case <-done:
+		case <-w.done:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()

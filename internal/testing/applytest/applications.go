@@ -158,11 +158,6 @@ func (p *Process) LoadImages(ctx context.Context, loads []ports.ImageLoad, progr
 	return done, nil
 }
 
-// StageImages does nothing: a World has no images without a tag.
-func (p *Process) StageImages(context.Context, []ports.ImageLoad, func(int, ports.StoreProgress)) error {
-	return nil
-}
-
 // SendHelper does nothing: the hosts of a World need no helper.
 func (p *Process) SendHelper(context.Context, string) error { return nil }
 

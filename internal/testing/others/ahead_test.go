@@ -158,32 +158,3 @@ func TestAProbeThatFetchingDelaysIsRepeated(t *testing.T) {
 		t.Errorf("the run does not end before its hold: %v", err)
 	}
 }
-
-// imageLog notes for each node the last step that had begun when its images were staged.
-type imageLog struct{ *fetchLog }
-
-func (l imageLog) StageImages(_ context.Context, loads []ports.ImageLoad, _ func(int, ports.StoreProgress)) error {
-	after := <-l.step
-	l.step <- after
-	l.fetched <- [2]string{loads[0].Node, after}
-	return errors.New("the steps repeat a transfer that has failed")
-}
-
-func TestImagesAreStagedOnceTheirEngineKeepsRunning(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, p := lostWithData(t)
-		log := imageLog{&fetchLog{Process: s.w.Process(), step: make(chan string, 1), fetched: make(chan [2]string, 9)}}
-		log.step <- ""
-		through := log.Ports()
-		through.Applications, through.Sink = log, log
-		if _, err := apply.Start(t.Context(), through, runtest.Approved(p, t.TempDir())); err != nil {
-			t.Fatal(err)
-		}
-		if len(log.fetched) != 1 {
-			t.Fatalf("images were staged %d times, want once", len(log.fetched))
-		}
-		if staged := <-log.fetched; staged != [2]string{"w1", "fence w1"} || len(s.w.Images["w1"]) != 3 {
-			t.Errorf("images were staged on %s after %q, and w1 has %q", staged[0], staged[1], s.w.Images["w1"])
-		}
-	})
-}

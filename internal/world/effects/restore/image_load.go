@@ -279,44 +279,6 @@ func (e *Effects) LoadImages(
 ) (done []ports.ImageLoaded, err error) {
 	first := loads[0]
 	defer func() { e.layers.forNode(first.Node).recordSyncFailure(err) }()
-	held, err := e.stageImages(ctx, loads, progress)
-	if err != nil || held == nil {
-		return nil, err
-	}
-	err = e.Reach.GuardedEngine(ctx, first.Node, guardForTagChanges(first), func(ctx context.Context, c *engine.Client) error {
-		for i, l := range loads {
-			id := e.layers.forNode(l.Node).imageIDOnNode(held[i].Image.ID)
-			out, err := newTagAssignment(l, *held[i].Image).tagIfAlreadyOnNode(ctx, c, id)
-			if err != nil || !isImageOnNode(out) {
-				return err
-			}
-			done = append(done, out)
-		}
-		return nil
-	})
-	if err != nil { // the tags may not have reached the disk
-		return nil, err
-	}
-	return done, nil
-}
-
-// StageImages is like LoadImages, but sets no tag.
-func (e *Effects) StageImages(ctx context.Context, loads []ports.ImageLoad, progress func(int, ports.StoreProgress)) error {
-	_, err := e.stageImages(ctx, loads, progress)
-	layers := e.layers.forNode(loads[0].Node)
-	layers.recordSyncFailure(err)
-	if ctx.Err() != nil { // the run may continue, and then repeats the load that it has cancelled
-		layers.loadErrorsByImageID.Clear()
-	}
-	return err
-}
-
-// stageImages transfers the images that one node lacks, and returns the backup's record of each load. It transfers and
-// returns nothing if a power failure has left incomplete images on the node.
-func (e *Effects) stageImages(
-	ctx context.Context, loads []ports.ImageLoad, progress func(int, ports.StoreProgress),
-) ([]state.BackupData, error) {
-	first := loads[0]
 	if torn, err := e.incompleteImageIDs(ctx, first); err != nil || len(torn) > 0 {
 		return nil, err
 	}
@@ -334,7 +296,24 @@ func (e *Effects) stageImages(
 			return nil, err
 		}
 	}
-	return held, e.loadMissingImagesUntagged(ctx, repo, loads, held, progress)
+	if err := e.loadMissingImagesUntagged(ctx, repo, loads, held, progress); err != nil {
+		return nil, err
+	}
+	err = e.Reach.GuardedEngine(ctx, first.Node, guardForTagChanges(first), func(ctx context.Context, c *engine.Client) error {
+		for i, l := range loads {
+			id := e.layers.forNode(l.Node).imageIDOnNode(held[i].Image.ID)
+			out, err := newTagAssignment(l, *held[i].Image).tagIfAlreadyOnNode(ctx, c, id)
+			if err != nil || !isImageOnNode(out) {
+				return err
+			}
+			done = append(done, out)
+		}
+		return nil
+	})
+	if err != nil { // the tags may not have reached the disk
+		return nil, err
+	}
+	return done, nil
 }
 
 // loadMissingImagesUntagged loads the images that the node lacks, without tagging them. It skips images that would get
