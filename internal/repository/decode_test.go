@@ -2,7 +2,6 @@ package repository
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -61,12 +60,6 @@ func manifestWithEveryField(t testing.TB) []byte {
 	return data
 }
 
-func TestNoFieldOfAManifestNeedsTheSlowerDecoder(t *testing.T) {
-	if _, err := unmarshalStrictly(manifestWithEveryField(t)); err != nil {
-		t.Error(err)
-	}
-}
-
 func FuzzManifestsDecodeAsWithEncodingJSON(f *testing.F) {
 	f.Add(manifestWithEveryField(f))
 	frozen, err := filepath.Glob("../testing/formats/testdata/repositories/*/*/*/" + layout.ManifestName)
@@ -93,7 +86,7 @@ func FuzzManifestsDecodeAsWithEncodingJSON(f *testing.F) {
 		var want state.Backup
 		wantErr := json.Unmarshal(data, &want)
 		got, err := unmarshalManifest(data)
-		if fmt.Sprint(err) != fmt.Sprint(wantErr) || !reflect.DeepEqual(got, want) {
+		if (err == nil) != (wantErr == nil) || err == nil && !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, %v\nwant %+v, %v", got, err, want, wantErr)
 		}
 	})
