@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
@@ -15,7 +16,7 @@ import (
 // have given it a new change time. A file that changed during that backup has no change time in the snapshot.
 func (b *snapshotBatch) isUnchangedSinceSnapshot(ctx context.Context, items []*batchItem, parent string) bool {
 	mayHaveChanged := func(it *batchItem) bool {
-		if !it.isReadFileByFile || it.postgresWithOpenBaseBackup != nil {
+		if !it.isReadFileByFile || it.postgresWithOpenBaseBackup != nil || slices.ContainsFunc(it.databases, savesAfterWalk) {
 			return true
 		}
 		earlier := b.earlierBackups.SourceInSnapshot(parent, it.req.Source.ID())
@@ -32,4 +33,9 @@ func (b *snapshotBatch) isUnchangedSinceSnapshot(ctx context.Context, items []*b
 	stored, err := b.resticRepo.FolderDigests(ctx, parent, folderNames(items))
 	current := lists.Map(items, func(it *batchItem) changes.Digest { return it.summary.Digest })
 	return err == nil && slices.Equal(stored, current)
+}
+
+// savesAfterWalk reports whether a server is told to write its file only after the helper has listed the source.
+func savesAfterWalk(db foundDatabase) bool {
+	return db.Method == state.BySnapshot || db.Method == state.ByOldSnapshot
 }
