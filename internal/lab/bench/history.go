@@ -21,6 +21,7 @@ func backdate(backup, dir string, days int) error {
 	times := []*time.Time{&m.TakenAt, &m.UploadedAt, &m.VerifiedAt}
 	for i := range m.Data {
 		times = append(times, &m.Data[i].TakenAt)
+		m.Data[i].Run = nil // The host remembers no run with the new ID.
 	}
 	for _, at := range times {
 		*at = at.AddDate(0, 0, -days)
