@@ -2,9 +2,11 @@ package repository
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"testing"
 
 	"github.com/requeen/requeen/internal/repository/layout"
@@ -60,6 +62,12 @@ func manifestWithEveryField(t testing.TB) []byte {
 	return data
 }
 
+// withoutStructName returns an error's text without the Go type before a field's path. encoding/json names the innermost
+// type there, and version 2 the outermost.
+func withoutStructName(err error) string {
+	return regexp.MustCompile(`Go struct field \w+`).ReplaceAllString(fmt.Sprint(err), "Go struct field ")
+}
+
 func FuzzManifestsDecodeAsWithEncodingJSON(f *testing.F) {
 	f.Add(manifestWithEveryField(f))
 	frozen, err := filepath.Glob("../testing/formats/testdata/repositories/*/*/*/" + layout.ManifestName)
@@ -86,7 +94,7 @@ func FuzzManifestsDecodeAsWithEncodingJSON(f *testing.F) {
 		var want state.Backup
 		wantErr := json.Unmarshal(data, &want)
 		got, err := unmarshalManifest(data)
-		if (err == nil) != (wantErr == nil) || err == nil && !reflect.DeepEqual(got, want) {
+		if withoutStructName(err) != withoutStructName(wantErr) || !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, %v\nwant %+v, %v", got, err, want, wantErr)
 		}
 	})
