@@ -16,7 +16,7 @@ import (
 // have given it a new change time. A file that changed during that backup has no change time in the snapshot.
 func (b *snapshotBatch) isUnchangedSinceSnapshot(ctx context.Context, items []*batchItem, parent string) bool {
 	mayHaveChanged := func(it *batchItem) bool {
-		if !it.isReadFileByFile || it.postgresWithOpenBaseBackup != nil || slices.ContainsFunc(it.databases, savesAfterWalk) {
+		if !it.isDescribedByFirstWalk() {
 			return true
 		}
 		earlier := b.earlierBackups.SourceInSnapshot(parent, it.req.Source.ID())
@@ -33,6 +33,11 @@ func (b *snapshotBatch) isUnchangedSinceSnapshot(ctx context.Context, items []*b
 	stored, err := b.resticRepo.FolderDigests(ctx, parent, folderNames(items))
 	current := lists.Map(items, func(it *batchItem) changes.Digest { return it.summary.Digest })
 	return err == nil && slices.Equal(stored, current)
+}
+
+// isDescribedByFirstWalk reports whether the helper's first walk has seen all that the backup is to hold of the item.
+func (it *batchItem) isDescribedByFirstWalk() bool {
+	return it.isReadFileByFile && it.postgresWithOpenBaseBackup == nil && !slices.ContainsFunc(it.databases, savesAfterWalk)
 }
 
 // savesAfterWalk reports whether a server is told to write its file only after the helper has listed the source.
