@@ -169,7 +169,7 @@ func (b *BackupRun) meta(helper string) string {
 // ErrGuard, ErrToken, ErrRunInFlight, ErrNoRoom and ErrIncomplete, and what
 // b.Confirm gave.
 func (h *Host) BeginBackup(ctx context.Context, b BackupRun) error {
-	defer h.clearProbeCache()
+	defer h.noteChangedBackupRun(ctx)
 	if err := b.validate(); err != nil {
 		return err
 	}
@@ -198,7 +198,7 @@ func (h *Host) BeginBackup(ctx context.Context, b BackupRun) error {
 // is removed. It refuses while the unit is at work (ErrUnitBusy) and while the
 // run has the engine stopped (ErrGuard).
 func (h *Host) RemoveRun(ctx context.Context, id string, token uint64) error {
-	defer h.clearProbeCache()
+	defer h.noteChangedBackupRun(ctx)
 	if err := errors.Join(checkName("backup ID", id), checkToken(token)); err != nil {
 		return err
 	}

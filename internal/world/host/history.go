@@ -21,13 +21,7 @@ func (h *Host) RecordRun(ctx context.Context, cluster, id string, at time.Time) 
 	if err := checkName("run", id); err != nil {
 		return nil, err
 	}
-	var updated *hostProbeOutput // It stays nil after a failure, when the host's history is not known.
-	probe := h.lastProbe.Load()
-	defer func() {
-		if !h.lastProbe.CompareAndSwap(probe, updated) {
-			h.clearProbeCache()
-		}
-	}()
+	defer h.noteChangedRecords()
 	const lineageLength = 12
 	line, err := h.Output(ctx, ssh.Command{Script: scripts.RecordRun, Root: true, Args: []string{h.pool.stateDir(), cluster, id,
 		strconv.FormatInt(at.Unix(), 10), rand.Text()[:lineageLength], strconv.Itoa(state.MaxRememberedRuns)}})
@@ -38,7 +32,6 @@ func (h *Host) RecordRun(ctx context.Context, cluster, id string, at time.Time) 
 	if history == nil {
 		return nil, fmt.Errorf("%s: its history of runs can't be read", h.Target().Name)
 	}
-	updated = probe.withHistory(cluster, line)
 	return history, nil
 }
 

@@ -62,6 +62,8 @@ type Host struct {
 	resticPath string
 
 	lastProbe atomic.Pointer[hostProbeOutput]
+	// recordChanges counts the commands that may have changed what scripts.ProbeRecords prints.
+	recordChanges atomic.Int64
 }
 
 // NewPool validates the targets, and returns a pool with a Host for each. It opens no connection.

@@ -19,6 +19,8 @@ type hostProbeOutput struct {
 	args         []string
 	text         string
 	began, ended time.Time
+	// recordChanges is the value of Host.recordChanges before the records in text were read.
+	recordChanges int64
 }
 
 type cachedProbesContextKey struct{}
@@ -35,9 +37,14 @@ func WithCachedWorkerProbes(ctx context.Context) context.Context {
 	return context.WithValue(WithCachedProbes(ctx), cachedWorkerProbesContextKey{}, true)
 }
 
-// WithCachedProbes returns a context in which Probe reuses a recent result, unless a backup run has been started or
-// removed on the host since. It is for steps that stop no engine, whose scripts check the machine ID and the run token
-// themselves.
+// AllowsCachedWorkerProbes reports whether ctx is from WithCachedWorkerProbes.
+func AllowsCachedWorkerProbes(ctx context.Context) bool {
+	return ctx.Value(cachedWorkerProbesContextKey{}) != nil
+}
+
+// WithCachedProbes returns a context in which Probe reuses a recent result, unless a backup run that may stop the
+// engine has been started or removed since. It is for steps that stop no engine, whose scripts check the machine ID and
+// the run token themselves.
 func WithCachedProbes(ctx context.Context) context.Context {
 	return context.WithValue(ctx, cachedProbesContextKey{}, true)
 }
@@ -53,43 +60,65 @@ func (p *hostProbeOutput) isReusable(ctx context.Context, args []string) bool {
 		return false
 	}
 	maxAge := maxCachedProbeAge
-	if ctx.Value(cachedWorkerProbesContextKey{}) != nil && !strings.Contains(p.text, "\nhas_raft=") {
+	if AllowsCachedWorkerProbes(ctx) && !strings.Contains(p.text, "\nhas_raft=") {
 		maxAge = maxCachedWorkerProbeAge
 	}
 	return time.Since(p.ended) < maxAge
 }
 
-// historyLinePattern matches the line of a probe's output that has the host's history.
-var historyLinePattern = regexp.MustCompile(`(?m)^history=.*$`)
+// recordsPattern matches the part of a probe's output that scripts.ProbeRecords prints too.
+var recordsPattern = regexp.MustCompile(`(?ms)^records_begin=$.*^records_end=$`)
 
-// withHistory returns a copy of the output, of the same age, that has a cluster's new history. It returns nil if p is
-// nil, or is the probe for another cluster.
-func (p *hostProbeOutput) withHistory(cluster, history string) *hostProbeOutput {
-	const clusterArgument = 3
-	if p == nil || p.args[clusterArgument] != cluster {
-		return nil
-	}
-	updated := *p
-	updated.text = historyLinePattern.ReplaceAllLiteralString(p.text, "history="+strings.Join(strings.Fields(history), " "))
-	return &updated
-}
-
-// runOrReuseProbe runs the probe script on the host and caches its output. It returns the cached output instead if ctx allows.
-func (h *Host) runOrReuseProbe(ctx context.Context, args ...string) (_ *hostProbeOutput, err error) {
-	if last := h.lastProbe.Load(); last != nil && last.isReusable(ctx, args) {
+// runOrReuseProbe runs the probe script on the host and caches its output. If ctx allows, it returns the cached output
+// instead, in which only the records are read again, and only if requeen has changed them since.
+func (h *Host) runOrReuseProbe(ctx context.Context, args ...string) (out *hostProbeOutput, err error) {
+	last, recordChanges := h.lastProbe.Load(), h.recordChanges.Load()
+	switch {
+	case last == nil || !last.isReusable(ctx, args):
+		out = &hostProbeOutput{args: args, began: time.Now()}
+		out.text, err = h.Output(ctx, ssh.Command{Script: scripts.ProbeHost, Args: args, Root: true})
+		out.ended = time.Now()
+	case last.recordChanges != recordChanges:
+		out, err = h.withCurrentRecords(ctx, *last)
+	default:
 		return last, nil
 	}
-	out := &hostProbeOutput{args: args, began: time.Now()}
-	if out.text, err = h.Output(ctx, ssh.Command{Script: scripts.ProbeHost, Args: args, Root: true}); err != nil {
+	if err != nil {
 		h.clearProbeCache()
 		return nil, err
 	}
-	out.ended = time.Now()
+	out.recordChanges = recordChanges
 	h.lastProbe.Store(out)
 	return out, nil
 }
 
+// withCurrentRecords returns a probe's output, of the same age, with the records that the host has now.
+func (h *Host) withCurrentRecords(ctx context.Context, p hostProbeOutput) (*hostProbeOutput, error) {
+	text, err := h.Output(ctx, ssh.Command{Script: scripts.ProbeRecords, Args: p.args, Root: true})
+	if err != nil {
+		return nil, err
+	}
+	records := recordsPattern.FindString(text)
+	if records == "" {
+		return nil, errCutShort
+	}
+	p.text = recordsPattern.ReplaceAllLiteralString(p.text, records)
+	return &p, nil
+}
+
 func (h *Host) clearProbeCache() { h.lastProbe.Store(nil) }
+
+// noteChangedRecords makes the next probe read the host's records again.
+func (h *Host) noteChangedRecords() { h.recordChanges.Add(1) }
+
+// noteChangedBackupRun is called when a backup run has been started or removed. Such a run may stop and start the
+// engine, unless ctx is that of a plan that changes no host.
+func (h *Host) noteChangedBackupRun(ctx context.Context) {
+	h.noteChangedRecords()
+	if !AllowsCachedWorkerProbes(ctx) {
+		h.clearProbeCache()
+	}
+}
 
 // platformAndResticFacts returns key=value pairs that name the host's platform and its restic. It takes them from the
 // cached probe if that probe found a restic, and otherwise from the output of the command c.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/state"
 )
 
 func TestRecentProbeIsReusedOnlyWhereAllowed(t *testing.T) {
@@ -38,27 +40,46 @@ func TestRecentProbeIsReusedOnlyWhereAllowed(t *testing.T) {
 	expect(recent, "after a removal", "after a removal")
 }
 
-func TestARecordedRunUpdatesTheRecentProbe(t *testing.T) {
-	f := newFakeHost(t)
-	recent, options := WithCachedProbes(t.Context()), ProbeOptions{DataRoot: f.path("docker"), Cluster: "prod"}
-	write(t, f.path("docker/swarm/docker-state.json"), "probed", 0o600)
-	if _, err := f.host.Probe(recent, options); err != nil {
-		t.Fatal(err)
-	}
-	write(t, f.path("docker/swarm/docker-state.json"), "probed again", 0o600)
-	for _, c := range []struct{ cluster, stateFile string }{{"prod", "probed"}, {"other", "probed again"}} {
-		if _, err := f.host.RecordRun(recent, c.cluster, "of-"+c.cluster, time.Now()); err != nil {
-			t.Fatal(err)
-		}
+func TestRecentProbeHasTheCurrentRecords(t *testing.T) {
+	f := liveHost(t)
+	readOnly := WithCachedWorkerProbes(t.Context())
+	probe := func() state.Host {
+		t.Helper()
 		if last := f.host.lastProbe.Load(); last != nil {
 			last.ended = time.Now() // however slow this machine is
 		}
-		facts, err := f.host.Probe(recent, options)
-		if err != nil || string(facts.StateFile) != c.stateFile {
-			t.Fatalf("after a run of %s, the probe reports %q: %v", c.cluster, facts.StateFile, err)
+		facts, err := f.host.Probe(readOnly, ProbeOptions{DataRoot: f.path("docker"), Cluster: f.run.Cluster})
+		if err != nil || string(facts.StateFile) != "probed" {
+			t.Fatalf("the probe reports %q: %v", facts.StateFile, err)
 		}
-		if history := facts.Host.History; history == nil || len(history.Runs) != 1 || history.Runs[0].ID != "of-prod" {
-			t.Errorf("after a run of %s, the history is %+v", c.cluster, history)
+		return facts.Host
+	}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
 		}
+	}
+	write(t, f.path("docker/swarm/docker-state.json"), "probed", 0o600)
+	probe()
+	write(t, f.path("docker/swarm/docker-state.json"), "probed again", 0o600)
+
+	_, err := f.host.RecordRun(readOnly, f.run.Cluster, "first", time.Now())
+	must(err)
+	if history := probe().History; history == nil || len(history.Runs) != 1 || history.Runs[0].ID != "first" {
+		t.Errorf("after a run was recorded, the history is %+v", history)
+	}
+	must(f.host.WriteStateRecordCopy(readOnly, f.run.Cluster, f.run.MachineID, "record"))
+	if got := probe().RecordCopy; got != "record" {
+		t.Errorf("the copy of the state record is %q", got)
+	}
+	must(f.host.BeginBackup(readOnly, f.run))
+	if h := probe(); len(h.Runs) != 1 || h.RunToken != f.run.Token {
+		t.Errorf("after a backup began, the host has the token %d and the runs %+v", h.RunToken, h.Runs)
+	}
+	f.idle()
+	must(f.host.RemoveRun(readOnly, f.run.ID, f.run.Token))
+	if runs := probe().Runs; len(runs) != 0 {
+		t.Errorf("after the removal, the host has the runs %+v", runs)
 	}
 }

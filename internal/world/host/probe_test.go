@@ -312,8 +312,8 @@ func TestProbeSeesAMaskedUnit(t *testing.T) {
 func TestProbeNamesMissingTools(t *testing.T) {
 	f := newFakeHost(t)
 	write(t, f.path("few/sh"), "#!/bin/sh\n", 0o755)
-	script := strings.Replace(scripts.JoinEmbeddedScripts("probe"), "command -v $t", "[ $t != systemd-run ] && command -v $t", 1)
-	text, err := f.host.Output(context.Background(), ssh.Command{Script: scripts.JoinEmbeddedScripts("first_line", "mounts", "list") + script, Args: []string{f.path("state"), "", "", ""}, Root: true})
+	script := strings.Replace(scripts.ProbeHost, "command -v $t", "[ $t != systemd-run ] && command -v $t", 1)
+	text, err := f.host.Output(context.Background(), ssh.Command{Script: script, Args: []string{f.path("state"), "", "", ""}, Root: true})
 	if err != nil {
 		t.Fatal(err)
 	}

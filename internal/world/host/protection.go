@@ -19,6 +19,7 @@ func (h *Host) WriteAppliedProtection(ctx context.Context, cluster, machineID st
 	if err != nil {
 		return err
 	}
+	defer h.noteChangedRecords()
 	return h.refused(h.Run(ctx, ssh.Command{
 		Script: scripts.WriteAppliedBackupSettings, Args: []string{h.pool.stateDir(), machineID, cluster},
 		Stdin: bytes.NewReader(append(line, '\n')), Root: true,

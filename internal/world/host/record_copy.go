@@ -13,7 +13,7 @@ func (h *Host) WriteStateRecordCopy(ctx context.Context, cluster, machineID, tex
 	if err := checkName("cluster", cluster); err != nil {
 		return err
 	}
-	defer h.clearProbeCache()
+	defer h.noteChangedRecords()
 	return h.refused(h.Run(ctx, ssh.Command{
 		Script: scripts.WriteStateRecordCopy, Args: []string{h.pool.stateDir(), machineID, cluster},
 		Stdin: strings.NewReader(text + "\n"), Root: true,

@@ -398,21 +398,7 @@ say root_free_bytes "$1"
 say root_total_bytes "$2"
 say root_free_inodes "$3"
 say root_total_inodes "$4"
-if [ -n "$cluster" ]; then
-	for copy in "$dir/ahead/$cluster"/*.json; do
-		copy=${copy%.json}
-		! [ -f "$copy.json" ] || say copy_ahead "${copy##*/}"
-	done
-	first_line "$dir/tokens/$cluster"
-	say token "$line"
-	first_line "$dir/state-record/$cluster"
-	say state_record "$line"
-	first_line "$dir/protection/$cluster"
-	say protection "$line"
-	first_line "$dir/history/$cluster"
-	say history "$line"
-fi
-list_runs
+list_records
 list_recoveries
 list_schedules
 list_access

@@ -31,9 +31,11 @@ var (
 // Scripts that observe a host, and change nothing.
 var (
 	// ProbeHost prints the facts about a host and its engine as key=value lines.
-	ProbeHost = JoinEmbeddedScripts("first_line", "mounts", "list", "schedules",
+	ProbeHost = JoinEmbeddedScripts("first_line", "mounts", "list", "records", "schedules",
 		"logins", "access", "host_keys", "last_words", "failure",
 		"restic_version", "probe")
+	// ProbeRecords takes the arguments of ProbeHost, and prints only the part of its output that a backup changes.
+	ProbeRecords = JoinEmbeddedScripts("first_line", "list", "records") + `dir=$1 cluster=$4; list_records`
 	// InspectPaths prints the mount table, and the kind, owner and symbolic links of each given path.
 	InspectPaths = JoinEmbeddedScripts("paths")
 	// PrintAncestorInodes prints the device and inode of each given directory and of its parents.
