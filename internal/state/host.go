@@ -188,6 +188,14 @@ type Engine struct {
 	Description *NodeDescription `json:"description,omitempty"`
 }
 
+// ImageStoreKind returns ImageStoreClassic or ImageStoreContainerd, for an engine that has answered.
+func (e Engine) ImageStoreKind() string {
+	if e.ContainerdImages {
+		return ImageStoreContainerd
+	}
+	return ImageStoreClassic
+}
+
 // InSwarm reports whether the engine takes part in a swarm, or tries to.
 func (e Engine) InSwarm() bool { return e.Active() || e.Pending() }
 

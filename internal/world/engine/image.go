@@ -36,16 +36,6 @@ func (c *Client) InspectImage(ctx context.Context, reference string) (Image, err
 	})
 }
 
-// ImageStoreKind returns the kind of image store that the Docker daemon uses: state.ImageStoreClassic or
-// state.ImageStoreContainerd.
-func (c *Client) ImageStoreKind(ctx context.Context) (string, error) {
-	info, err := c.Info(ctx)
-	if info.ContainerdImages {
-		return state.ImageStoreContainerd, err
-	}
-	return state.ImageStoreClassic, err
-}
-
 // SaveImage returns the `docker save` archive of the images with the given IDs, which contains each shared layer once.
 // The archive has no tags, so loading it moves no tag. It can be read until ctx is done.
 func (c *Client) SaveImage(ctx context.Context, ids ...string) (io.ReadCloser, error) {

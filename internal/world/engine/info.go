@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/api/types/system"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -22,6 +23,14 @@ func (c *Client) Info(ctx context.Context) (state.Engine, error) {
 		return state.Engine{}, err
 	}
 	return engineOf(info), nil
+}
+
+// IsActiveWorker reports whether a ping, which costs the daemon far less than Info, shows an active worker of a swarm.
+// It reports false for engines before Docker 23, whose ping has no swarm status.
+func (c *Client) IsActiveWorker(ctx context.Context) (bool, error) {
+	ping, err := call(ctx, c, "ping", c.api.Ping)
+	status := ping.SwarmStatus
+	return status != nil && status.NodeState == swarm.LocalNodeStateActive && !status.ControlAvailable, err
 }
 
 func engineOf(info system.Info) state.Engine {

@@ -43,6 +43,7 @@ type Facts struct {
 	StateFile      []byte   // docker-state.json, its first 64 KiB; nil when there is none
 	Socket         string   // where its engine's API listens, "" where requeen can't ask it there
 	SocketProblem  *state.Problem
+	ProbedAt       time.Time // when the probe began, which is the same for each reuse of it
 
 	started  startedBy
 	realRoot string // DataRoot without links
@@ -116,7 +117,7 @@ func (h *Host) look(ctx context.Context, o ProbeOptions, root string) (Facts, er
 	if err != nil {
 		return Facts{}, fmt.Errorf("%s: %w", h.Target().Name, err)
 	}
-	f.Host.HostKey = h.HostKey()
+	f.Host.HostKey, f.ProbedAt = h.HostKey(), out.began
 	if box := h.Target().Sandbox; box != nil { // it has no systemd, and ends with its engine
 		f.Host.Service.Unit, f.Host.Service.ActiveState, f.Host.Service.FileState = "docker.service", "active", "enabled"
 		f.Host.IsSandbox = true

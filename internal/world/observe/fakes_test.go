@@ -184,6 +184,16 @@ func (c *fakeClient) Info(ctx context.Context) (state.Engine, error) {
 	return e.info, e.infoErr
 }
 
+func (c *fakeClient) IsActiveWorker(ctx context.Context) (bool, error) {
+	conn, err := c.dial(ctx)
+	if err != nil {
+		return false, err
+	}
+	e := conn.(heardConn).Conn.(fakeConn).to
+	c.to.Store(e)
+	return e.info.Active() && !e.info.ControlAvailable, e.infoErr
+}
+
 func (c *fakeClient) Swarm(ctx context.Context) (state.Swarm, error) {
 	e := c.to.Load()
 	e.mu.Lock()

@@ -58,6 +58,8 @@ type Options struct {
 	ReadSources func(ctx context.Context, r schema.Repository, backupID string) ([]state.BackupData, error)
 	// SeenRepositories is repository.Options.Seen.
 	SeenRepositories string
+	// WorkerEngines carries the workers' engine information from one observation to the next. It may be nil.
+	WorkerEngines *WorkerEngineCache
 	// Manifests and Upkeep are those of repository.Options.
 	Manifests *repository.ManifestCache
 	Upkeep    repository.DailyTaskDir

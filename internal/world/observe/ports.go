@@ -77,11 +77,13 @@ type facts struct {
 	noSocket    *state.Problem // why requeen can't ask it, nil where it can
 	certificate []byte         // PEM of the node certificate, nil when there is none
 	stateFile   []byte         // docker-state.json, nil when there is none
+	probedAt    time.Time      // the same for each reuse of a probe
 }
 
 // engineAPI is one engine.
 type engineAPI interface {
 	Info(ctx context.Context) (state.Engine, error)
+	IsActiveWorker(ctx context.Context) (bool, error)
 	Swarm(ctx context.Context) (state.Swarm, error)
 	UnlockKey(ctx context.Context) ([]byte, error)
 	Containers(ctx context.Context) ([]state.Container, error)

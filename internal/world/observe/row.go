@@ -30,6 +30,7 @@ type row struct {
 	asked      bool           // for an account of the swarm
 	account    state.Swarm
 	err        error // of the account
+	probedAt   time.Time
 }
 
 func byName(a, b row) int { return cmp.Compare(a.host.Name, b.host.Name) }
@@ -79,6 +80,7 @@ func (l *look) reach(ctx context.Context, n schema.Node, m machine, r *row) {
 	r.host.Looked = state.Present
 	l.take(&r.host, f)
 	r.root, r.rootTold, r.otherRoots, r.socket, r.noSocket = f.dataRoot, f.rootTold, f.otherRoots, f.socket, f.noSocket
+	r.probedAt = f.probedAt
 	l.info(ctx, m, r)
 	l.elsewhere(ctx, n, m, r, f)
 }

@@ -41,7 +41,7 @@ func (l *look) info(parent context.Context, m machine, r *row) {
 		r.engine = e
 		ctx, cancel := bounded(parent, l.o.SilentTimeout)
 		defer cancel()
-		err = r.asks(ctx)
+		err = l.o.WorkerEngines.readInfo(ctx, r)
 	}
 	r.silent = err != nil && errors.Is(err, context.DeadlineExceeded)
 	if err != nil && parent.Err() == nil {

@@ -74,7 +74,11 @@ type wiredHost struct{ host.Machine }
 // Probe asks the host.
 func (w wiredHost) Probe(ctx context.Context, what probe) (facts, error) {
 	f, err := w.Machine.Probe(ctx, host.ProbeOptions{Service: what.service, DataRoot: what.dataRoot, EngineRoot: what.engineRoot, Cluster: what.cluster, Zones: what.zones})
-	return facts{host: f.Host, dataRoot: f.DataRoot, rootTold: f.RootTold, otherRoots: f.OtherRoots, rootGone: f.RootGone, socket: f.Socket, noSocket: f.SocketProblem, certificate: f.CertificatePEM, stateFile: f.StateFile}, err
+	return facts{
+		host: f.Host, dataRoot: f.DataRoot, rootTold: f.RootTold, otherRoots: f.OtherRoots, rootGone: f.RootGone,
+		socket: f.Socket, noSocket: f.SocketProblem, certificate: f.CertificatePEM, stateFile: f.StateFile,
+		probedAt: f.ProbedAt,
+	}, err
 }
 
 func openRepository(ctx context.Context, cluster string, d schema.Repository, o Options) (repositoryAPI, error) {

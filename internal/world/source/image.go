@@ -36,7 +36,7 @@ func (r *Reader) storeImageAsFullArchive(
 ) (ports.StoredData, error) {
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
-	image, err := r.inspectImage(ctx, d)
+	image, err := r.inspectImage(ctx, d, req.Host.Engine)
 	if err != nil {
 		return out, err
 	}
@@ -76,7 +76,9 @@ func (r *Reader) storeImageAsFullArchive(
 
 // inspectImage inspects an image on its node, and adds the platform and the kind of image store to d. The returned
 // image has an empty ID if the node does not have the image.
-func (r *Reader) inspectImage(ctx context.Context, d *state.BackupData) (inspected engine.Image, err error) {
+func (r *Reader) inspectImage(
+	ctx context.Context, d *state.BackupData, observed state.Engine,
+) (inspected engine.Image, err error) {
 	if d.Image == nil || !state.IsImageID(d.Image.ID) {
 		return inspected, fmt.Errorf("%s: the ID of %s is not known", d.Node, d.ID())
 	}
@@ -88,25 +90,13 @@ func (r *Reader) inspectImage(ctx context.Context, d *state.BackupData) (inspect
 			return err
 		}
 		image.Platform = inspected.Platform
-		image.Store, err = r.cachedImageStoreKind(ctx, c, d.Node)
+		if observed.Answered != state.Present {
+			observed, err = c.Info(ctx)
+		}
+		image.Store = observed.ImageStoreKind()
 		return err
 	})
 	return inspected, err
-}
-
-// cachedImageStoreKind returns the kind of image store that a node's Docker daemon uses. It caches the result, because the
-// daemon is slow to answer.
-func (r *Reader) cachedImageStoreKind(ctx context.Context, c *engine.Client, node string) (store string, err error) {
-	r.mu.Lock()
-	store = r.imageStoreByNode[node]
-	r.mu.Unlock()
-	if store == "" {
-		store, err = c.ImageStoreKind(ctx)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.imageStoreByNode[node] = store
-	return store, err
 }
 
 // plannedOrSameTagImage returns the planned image if the node still has it. If a deployment has removed that image,

@@ -95,7 +95,7 @@ func (imageKind) storeFullArchive(
 // it marks the image as new, for the batch to save later.
 func (imageKind) addToBatch(ctx context.Context, b *snapshotBatch, it *batchItem) error {
 	d := &it.result.Data
-	image, err := b.inspectImage(ctx, d)
+	image, err := b.inspectImage(ctx, d, it.req.Host.Engine)
 	if err != nil {
 		return err
 	}

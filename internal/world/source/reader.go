@@ -2,7 +2,6 @@ package source
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
@@ -39,18 +38,11 @@ type Reader struct {
 	access ClusterAccess
 	// commitSlots is a semaphore that limits how many batches compose and check a snapshot at once.
 	commitSlots chan struct{}
-
-	mu               sync.Mutex
-	imageStoreByNode map[string]string // imageStoreByNode caches the kind of image store that each node uses.
 }
 
 // New returns a Reader. It makes no connection.
 func New(doors ClusterAccess) *Reader {
-	return &Reader{
-		access:           doors,
-		commitSlots:      make(chan struct{}, restic.MaxConcurrentChecks()+1),
-		imageStoreByNode: map[string]string{},
-	}
+	return &Reader{access: doors, commitSlots: make(chan struct{}, restic.MaxConcurrentChecks()+1)}
 }
 
 const (

@@ -35,6 +35,7 @@ type Observer struct {
 	hostsReportedSlow sync.Map
 	// unresponsiveEngines holds the names of the hosts whose Docker daemons have already timed out.
 	unresponsiveEngines sync.Map
+	workerEngines       observe.WorkerEngineCache
 }
 
 // NewObserver returns an Observer for a workspace, which must be open before the first observation.
@@ -52,6 +53,7 @@ func (o *Observer) Observe(ctx context.Context, options observe.Options) (*state
 	options.SeenRepositories = catalog.SeenRepositoriesDir(ws.JournalRoot())
 	options.DataRoots, options.Slow, options.Deaf = maps.Clone(o.lastDockerDataRootByNode),
 		o.reportSlowHost, &o.unresponsiveEngines
+	options.WorkerEngines = &o.workerEngines
 	earlierCensus := o.VanishedBackupDetector.readSavedBackupLists()
 	st, err := observe.Read(ctx, ws.Config(), ws.HostConnections(), options)
 	if err == nil && o.SwitchConfigIfMoveFinished(ctx, st) {
