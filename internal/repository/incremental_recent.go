@@ -62,6 +62,16 @@ func (e RecentUndamagedBackups) BestParentSnapshotID(sources []state.BackupData)
 	return parent
 }
 
+// LastCopy returns the newest record of a source in the recent backups, or nil if there is none.
+func (e RecentUndamagedBackups) LastCopy(source string) *state.BackupData {
+	for _, b := range e.backups {
+		if held := b.Source(source); held != nil && !held.Missing {
+			return held
+		}
+	}
+	return nil
+}
+
 // SourceInSnapshot returns a recent backup's record of its copy of a source in a snapshot, or nil if there is none.
 func (e RecentUndamagedBackups) SourceInSnapshot(snapshotID, source string) *state.BackupData {
 	for _, b := range e.backups {

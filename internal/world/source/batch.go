@@ -264,8 +264,24 @@ func (b *snapshotBatch) prepareAllItems(ctx context.Context) {
 	if b.imagesFitTenthOfFreeSpace(images) {
 		go save()
 	}
+	slices.SortStableFunc(others, func(x, y *batchItem) int {
+		return preparationRank(b.earlierBackups.LastCopy(x.req.Source.ID())) -
+			preparationRank(b.earlierBackups.LastCopy(y.req.Source.ID()))
+	})
 	parallel.Each(others, maxConcurrentSources, add)
 	b.addNewImages(ctx, images, save())
+}
+
+// preparationRank orders sources by their last copies, so that the slowest start first and the others are prepared
+// meanwhile. A stream is written whole, a database waits for its server, and other sources are only listed.
+func preparationRank(last *state.BackupData) int {
+	switch {
+	case last != nil && last.Stream:
+		return 0
+	case last != nil && len(last.Databases) > 0:
+		return 1
+	}
+	return 2
 }
 
 // itemsWithoutError returns the items that have not failed.

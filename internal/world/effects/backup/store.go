@@ -7,16 +7,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
@@ -57,6 +60,7 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 		return state.Backup{}, err
 	}
 	defer repo.Close()
+	listening := room.startListeningPortsQuery(ctx, req.Data)
 	if len(req.Data) == 0 { // what was stored ahead stays
 		if err := repo.RemoveIncomplete(ctx, req.Run.ID); err != nil {
 			return state.Backup{}, occupied(err)
@@ -81,7 +85,6 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 		return state.Backup{}, err
 	}
 	defer private.Close()
-	listening := room.startListeningPortsQuery(ctx, req.Data)
 	copied, err := room.fetch(ctx, private, req, progress)
 	if err != nil {
 		return state.Backup{}, err
@@ -118,8 +121,10 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 	stored, err := room.Put(ctx, repo, copied, manifest, key, room.withRunRecorded(ctx, req), progress)
 	if err == nil {
 		room.reportStored(repo, &stored)
+		var noting sync.WaitGroup
+		noting.Go(func() { room.noteDisks(ctx, req.DataRoots) })
 		room.openBack(ctx, repo, &stored, key, progress)
-		room.noteDisks(ctx, req.DataRoots)
+		noting.Wait()
 	}
 	return stored, err
 }
@@ -143,13 +148,13 @@ func markSuspect(req ports.StoreRequest, earlier []state.Backup) []ports.StoredD
 // noteDisks has every manager note the disk that its state is on: after a power cut any may lack it. One
 // that does not answer does so with the next backup.
 func (room *Effects) noteDisks(ctx context.Context, dataRoots map[string]string) {
-	for name, root := range dataRoots {
+	parallel.Each(slices.Sorted(maps.Keys(dataRoots)), reach.MaxConcurrentNodes, func(name string) {
 		if h, err := room.Reach.Host(name); err == nil {
 			call, cancel := context.WithTimeout(ctx, reach.EngineCallTimeout)
-			_ = h.NoteDisk(call, path.Join(root, "swarm"))
-			cancel()
+			defer cancel()
+			_ = h.NoteDisk(call, path.Join(dataRoots[name], "swarm"))
 		}
-	}
+	})
 }
 
 // takenBefore leaves out the backups that were taken while a copy waited on its host, since its run
