@@ -85,7 +85,7 @@ func (s *server) hour(ctx context.Context, h *hours) error {
 	s.bucket.uploaded.Store(0)
 	s.bucket.downloaded.Store(0)
 	c, err := s.costOf("hour by requeen", func() error {
-		return s.onHost(ctx, scheduledBackup+" -last=/run/last")
+		return s.keepCallLog(s.onHost(ctx, callLogOnHost+" "+scheduledBackup+" -last=/run/last"))
 	})
 	h.seconds, h.requests, h.requestAim = append(h.seconds, c.seconds), append(h.requests, c.requests), append(h.requestAim, hourlyRequests)
 	h.downloads = append(h.downloads, float64(s.bucket.downloaded.Load()))

@@ -25,11 +25,6 @@ func (m Machine) words() string {
 	return fmt.Sprintf("%d cores (%s) and %d GB of memory", m.Cores, m.Processor, m.memoryGB())
 }
 
-// size describes the machine without its processor.
-func (m Machine) size() string {
-	return fmt.Sprintf("%d cores and %d GB of memory", m.Cores, m.memoryGB())
-}
-
 func (m Machine) memoryGB() int64 { return (m.Memory + 1<<29) >> 30 }
 
 // thisMachine reads what can be known from /proc.

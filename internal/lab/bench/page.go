@@ -30,6 +30,7 @@ var figures = []figure{
 	{sectionLargeData, "recovery of 4 GB, by", "", false},
 	{sectionHourly, "hourly run", "", false},
 	{sectionManyNodes, "backup of", "", false},
+	{sectionSlowLinks, "their recovery", "recovery of ten nodes with slow links", false},
 	{sectionManyFiles, "pause in a backup", "pause in a backup of 200,000 files", true},
 	{sectionQuorum, "recovery from the loss", "", true},
 }
@@ -77,16 +78,32 @@ func (r *Results) table(list []figure) string {
 
 // page returns docs/reference/performance.md.
 func (r *Results) page() (string, error) {
+	isShown := map[string]bool{} // by section
+	row := func(section, start string) Row {
+		isShown[section] = true
+		return r.row(section, start)
+	}
+	table := func(list []figure) string {
+		for _, f := range list {
+			isShown[f.section] = true
+		}
+		return r.table(list)
+	}
 	values := template.FuncMap{
 		"isMeasured": func(section string) bool { return !slices.Contains(r.missing(), section) },
-		"databases":  func() string { return r.table(databaseFigures) },
-		"reboots":    func() string { return r.table(rebootFigures) },
-		"ours":       func(section, start string) string { return r.row(section, start).Ours.rough() },
-		"other":      func(section, start string) string { return r.row(section, start).Other.rough() },
+		"overview":   func() string { return table(figures) },
+		"databases":  func() string { return table(databaseFigures) },
+		"reboots":    func() string { return table(rebootFigures) },
+		"ours":       func(section, start string) string { return row(section, start).Ours.rough() },
+		"other":      func(section, start string) string { return row(section, start).Other.rough() },
+		"machine": func() string { // of the figures that precede it on the page
+			shown := lists.Filter(r.Sections, func(s Section) bool { return isShown[s.Name] })
+			machines := lists.Map(shown, func(s Section) string { return s.Machine.words() })
+			return strings.Join(lists.SortedUnique(machines), ", or ")
+		},
 	}
-	machines := lists.SortedUnique(lists.Map(r.Sections, func(s Section) string { return s.Machine.size() }))
 	var page strings.Builder
-	err := template.Must(template.New("page").Funcs(values).Parse(pageTemplate)).Execute(&page, struct{ Table, Machine string }{r.table(figures), strings.Join(machines, ", or ")})
+	err := template.Must(template.New("page").Funcs(values).Parse(pageTemplate)).Execute(&page, nil)
 	return page.String(), err
 }
 

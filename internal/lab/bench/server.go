@@ -79,7 +79,15 @@ func (s *server) installProgram(ctx context.Context) error {
 
 // typeOnHost runs commands of requeen in one login on the host, as the script runs. It keeps the RQ_LOG of a logged step.
 func (s *server) typeOnHost(ctx context.Context, commands string) error {
-	err := s.script(ctx, s.dir, fmt.Sprintf("on m1 'set -ef; export %s RQ_LOG=/var/lib/docker/calls.log; %s' </dev/null", strings.Join(bucketEnv, " "), commands))
+	login := fmt.Sprintf("on m1 'set -ef; export %s %s; %s' </dev/null", strings.Join(bucketEnv, " "), callLogOnHost, commands)
+	return s.keepCallLog(s.script(ctx, s.dir, login))
+}
+
+// callLogOnHost is the setting with which requeen on the host writes the log that keepCallLog fetches.
+const callLogOnHost = "RQ_LOG=/var/lib/docker/calls.log"
+
+// keepCallLog moves the host's RQ_LOG to that of the logged step, and adds its own errors to err, which is the step's.
+func (s *server) keepCallLog(err error) error {
 	file := s.lab.Disk("m1", "calls.log")
 	if calls, missing := os.ReadFile(file); missing == nil && s.callLog != "" {
 		err = errors.Join(err, os.WriteFile(s.callLog, calls, 0o600))
