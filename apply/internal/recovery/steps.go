@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -437,10 +438,8 @@ func (r *Runner) hasNoSwarmState(node string) bool {
 
 // runFencesConcurrently runs the fence steps concurrently, waits for all of them, and saves their results in the Runner.
 func (t *task) runFencesConcurrently(ctx context.Context, all []*task) {
-	results, panics := make([]fenceResult, len(all)), make([]any, len(all))
-	var wg sync.WaitGroup
 	var asking sync.Mutex // serializes the hosts' requests to confirm the run's locks
-	for i, one := range all {
+	ops := lists.Map(all, func(one *task) ports.Operation {
 		op := one.stopRequestWithLockCheck()
 		confirm := op.Confirm
 		op.Confirm = func(ctx context.Context) error {
@@ -448,19 +447,14 @@ func (t *task) runFencesConcurrently(ctx context.Context, all []*task) {
 			defer asking.Unlock()
 			return confirm(ctx)
 		}
-		wg.Go(func() {
-			defer func() { panics[i] = recover() }() // raised again below, so that the caller's deferred calls run
-			call, cancel := one.WithStepDeadline(ctx)
-			defer cancel()
-			results[i].oldStatePath, results[i].err = t.runner.Recoverer.Fence(call, op)
-		})
-	}
-	wg.Wait()
-	for _, p := range panics {
-		if p != nil {
-			panic(p)
-		}
-	}
+		return op
+	})
+	results := make([]fenceResult, len(all))
+	step.ActConcurrently(len(all), parallel.Unlimited, func(i int) {
+		call, cancel := all[i].WithStepDeadline(ctx)
+		defer cancel()
+		results[i].oldStatePath, results[i].err = t.runner.Recoverer.Fence(call, ops[i])
+	})
 	if t.runner.fenceResultsByStepID == nil {
 		t.runner.fenceResultsByStepID = map[int]fenceResult{}
 	}

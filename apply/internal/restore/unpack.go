@@ -113,14 +113,9 @@ func (r *Runner) startUnpackOnNodes(
 func (u *backgroundUnpack) allowRetryOnFailedNodes() {
 	clear(u.startedNodes)
 	for _, w := range u.batchByStepID {
-		select {
-		case <-w.done:
-			if !slices.ContainsFunc(w.unpacked, func(u ports.Unpacked) bool { return u.Place != "" }) {
-				continue
-			}
-		default:
+		if !w.hasEnded() || slices.ContainsFunc(w.unpacked, func(u ports.Unpacked) bool { return u.Place != "" }) {
+			u.startedNodes[w.steps[0].Node] = true
 		}
-		u.startedNodes[w.steps[0].Node] = true
 	}
 }
 
@@ -184,6 +179,15 @@ func (u *backgroundUnpack) stageBatch(ctx context.Context, r *Runner, w *unpackB
 	}
 }
 
+func (w *unpackBatch) hasEnded() bool {
+	select {
+	case <-w.done:
+		return true
+	default:
+		return false
+	}
+}
+
 func (w *unpackBatch) isUnpacked(i int) bool { return i < len(w.unpacked) && w.unpacked[i].Place != "" }
 
 // newProgressCallback returns a progress callback that adds one transfer's bytes to the totals.
@@ -193,53 +197,6 @@ func (u *backgroundUnpack) newProgressCallback() func(ports.StoreProgress) {
 		u.transferredBytes.Add(p.Bytes - counted.Swap(p.Bytes))
 		u.progressReportCount.Add(1)
 	}
-}
-
-// moveBatchIntoPlace waits until the step's batch is staged, and moves the data of all its steps into place.
-func (t *task) moveBatchIntoPlace(ctx context.Context, report func(ports.StoreProgress)) error {
-	u := t.runner.unpacking
-	w := u.batchByStepID[t.Step.ID]
-	if w == nil {
-		return nil
-	}
-	if err := t.awaitUnpacked(ctx, w, report); err != nil {
-		return err
-	}
-	if t.IsStopRequested() {
-		return runerr.ErrInterrupted
-	}
-	var (
-		tasks    []*task
-		unpacked []ports.Unpacked
-	)
-	for i, s := range w.steps {
-		delete(u.batchByStepID, s.ID)
-		if w.isUnpacked(i) && !t.Journal.Done(s.ID) {
-			tasks, unpacked = append(tasks, t.runner.task(s)), append(unpacked, w.unpacked[i])
-		}
-	}
-	if len(tasks) == 0 {
-		return nil
-	}
-	for _, other := range tasks {
-		if err := other.JournalStepIntent(true); err != nil {
-			return err
-		}
-	}
-	if err := t.Locks.MayAct(); err != nil {
-		return err
-	}
-	isFilled, _ := t.runner.Recoverer.FillTogether(ctx, lists.Map(tasks, (*task).restoreRequest), unpacked)
-	for i, is := range isFilled {
-		if is {
-			t.runner.batchResultsByStepID[tasks[i].Step.ID] = ports.DataRestored{
-				Place: unpacked[i].Place,
-				Files: unpacked[i].Files,
-				Bytes: unpacked[i].Bytes,
-			}
-		}
-	}
-	return nil
 }
 
 func (t *task) awaitUnpacked(ctx context.Context, w *unpackBatch, report func(ports.StoreProgress)) error {

@@ -145,8 +145,11 @@ func (p *Process) UnpackTogether(_ context.Context, list []ports.DataRestore, _ 
 	return out, nil
 }
 
-// FillTogether moves the unpacked data into the places that are empty and unused.
+// FillTogether moves the unpacked data into the places that are empty and unused. A recovery fills several nodes at
+// once, and hooks are called one after the other.
 func (p *Process) FillTogether(_ context.Context, list []ports.DataRestore, _ []ports.Unpacked) ([]bool, error) {
+	p.filling.Lock()
+	defer p.filling.Unlock()
 	isFilled := make([]bool, len(list))
 	for i, d := range list {
 		if err := d.Replacing(); err != nil {

@@ -143,6 +143,7 @@ type Process struct {
 	prepared map[string]bool
 	lost     []chan struct{}
 	fencing  sync.Mutex
+	filling  sync.Mutex
 	taken    int
 	// locksCluster tells that the process has asked for the cluster's lock.
 	locksCluster bool

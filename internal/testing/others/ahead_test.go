@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -156,5 +157,76 @@ func TestAProbeThatFetchingDelaysIsRepeated(t *testing.T) {
 	_, err := apply.Start(t.Context(), through, runtest.Approved(p, t.TempDir()))
 	if run, is := errors.AsType[*apply.RunError](err); !is || run.Diag.Code != diag.ManagerAnswers || p.Steps[run.Step-1].Kind != document.Hold {
 		t.Errorf("the run does not end before its hold: %v", err)
+	}
+}
+
+// fillLog notes for each node the step during which its data were moved into place.
+type fillLog struct {
+	*applytest.Process
+	mu         sync.Mutex
+	step       int
+	stepByNode map[string]int
+	// late is a node whose transfer ends only after the first fill, and refuses one whose fill fails.
+	late, refuses string
+	firstFill     chan struct{}
+}
+
+func (l *fillLog) Event(e ports.Event) {
+	if e.Type == ports.StepStarted {
+		synctest.Wait() // for the transfers
+		l.step = e.Step
+	}
+	l.Process.Event(e)
+}
+
+func (l *fillLog) UnpackTogether(ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress)) ([]ports.Unpacked, error) {
+	if list[0].Node == l.late {
+		<-l.firstFill
+	}
+	return l.Process.UnpackTogether(ctx, list, progress)
+}
+
+func (l *fillLog) FillTogether(ctx context.Context, list []ports.DataRestore, unpacked []ports.Unpacked) ([]bool, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.stepByNode) == 0 {
+		close(l.firstFill)
+	}
+	if l.stepByNode[list[0].Node] = l.step; list[0].Node == l.refuses {
+		return nil, errors.New("the connection is lost")
+	}
+	return l.Process.FillTogether(ctx, list, unpacked)
+}
+
+func TestARecoveryFillsTheStagedNodesTogether(t *testing.T) {
+	for _, secondNode := range []string{"is staged", "is late", "refuses"} {
+		synctest.Test(t, func(t *testing.T) {
+			s, p := lostWithData(t)
+			volumes := lists.Filter(p.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume })
+			first := volumes[0]
+			second := lists.Find(volumes, func(s document.Step) bool { return s.Node != first.Node })
+			log := &fillLog{Process: s.w.Process(), stepByNode: map[string]int{}, firstFill: make(chan struct{})}
+			want := map[string]int{first.Node: first.ID, second.Node: first.ID}
+			switch secondNode {
+			case "is late":
+				log.late, want[second.Node] = second.Node, second.ID
+			case "refuses":
+				log.refuses = second.Node
+			}
+			through := log.Ports()
+			through.Recoverer, through.Sink = log, log
+			if _, err := apply.Start(t.Context(), through, runtest.Approved(p, t.TempDir())); err != nil {
+				t.Fatalf("the second node %s: %v", secondNode, err)
+			}
+			if !maps.Equal(log.stepByNode, want) {
+				t.Errorf("the second node %s: the fills ran in the steps %v, want %v", secondNode, log.stepByNode, want)
+			}
+			for _, v := range volumes {
+				key := v.Node + " " + v.DataRestore.Kind + "." + v.DataRestore.Name
+				if place := s.w.Places[key]; place == nil || place.Holds == "" {
+					t.Errorf("the second node %s: %s is not restored", secondNode, key)
+				}
+			}
+		})
 	}
 }
