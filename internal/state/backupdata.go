@@ -186,6 +186,9 @@ type BackupData struct {
 	HasLogInContainer bool `json:"log_in_container,omitempty"`
 	// Contents are the tables of those databases, or of a dump, as far as they could be counted.
 	Contents []Contents `json:"contents,omitempty"`
+	// EarlierContents repeats the last row counts of the databases that this copy could not count, so that the next
+	// counts can be compared with them. After a restore, they are those of the restored backup.
+	EarlierContents []Contents `json:"earlier_contents,omitempty"`
 	// Earlier is the ID of the earlier backup from which a restore takes it. No file has it.
 	Earlier string `json:"-"`
 	// PassedOver is the doubt about the later copy, where that is the reason for Earlier.

@@ -103,7 +103,7 @@ func (d BackupData) Narrowed(name string, in Inside) BackupData {
 	inner.Allocated = 0
 	inner.Owned = nil
 	inner.Containers = nil
-	inner.Databases, inner.Instances, inner.Contents = nil, nil, nil
+	inner.Databases, inner.Instances, inner.Contents, inner.EarlierContents = nil, nil, nil, nil
 	inner.Member = nil
 	inner.EarlierCorruption = slices.DeleteFunc(slices.Clone(d.EarlierCorruption), func(db Database) bool {
 		return RelativePath(db.Directory, in.Path) == ""

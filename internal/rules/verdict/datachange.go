@@ -64,7 +64,7 @@ func DataChangesForManifest(
 		switch last := l.allCopiesBySourceID[was.ID()][0]; {
 		case d != nil && d.IsSuspect() && (d.LostSince == "" || d.LostSince != last.LostSince):
 			if len(d.LostTables) > 0 { // otherwise the alarm already covers the whole source
-				l.addRowDrops(last, d)
+				l.addRowDrops(last.withEarlierCounts(), d)
 			}
 		case was.Found && !was.Unused && !slices.ContainsFunc(copies, continuesSource):
 			l.addUnlessCovered(good[0], state.DataChange{
@@ -80,9 +80,9 @@ func DataChangesForManifest(
 				l.addRowAndSizeDrops(c, d)
 			}
 		case d.IsSuspect() || d.AcceptedAt.Equal(last.backup.TakenAt):
-			l.addRowAndSizeDrops(last, d)
+			l.addRowAndSizeDrops(last.withEarlierCounts(), d)
 		default: // the source was restored or repaired, but perhaps only in part
-			l.addRowDrops(good[0], d)
+			l.addRowDrops(good[0].withEarlierCounts(), d)
 		}
 	}
 	l.addSourcesAbandonedAgain(earlier)
@@ -129,7 +129,7 @@ func (l *dataChangeCollector) markSeenIfRecurringDrop(source, part string, had, 
 // suspect are skipped.
 func (l *dataChangeCollector) addRowDrops(c pastCopy, d *state.BackupData) {
 	for _, was := range c.Contents {
-		if now := d.ContentsLike(was); now != nil {
+		if now := laterCountsOf(was, c.BackupData, d); now != nil {
 			list := lists.Filter(dropsAndRenames(was, *now, false), func(o RowDrop) bool {
 				if o.MayBeRenamed && !o.IsTableGone {
 					return false

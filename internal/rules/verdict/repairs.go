@@ -43,7 +43,7 @@ func (j *judge) historyUntil(newest *state.Backup) copyHistory {
 // isDataLossRepaired reports whether the loss in change c has been repaired, according to a later backup or, until the next
 // backup, to the swarm's state. No host is consulted, so the answer stays valid if the host with the data is lost.
 func (j *judge) isDataLossRepaired(n *cluster.Need, c state.DataChange, h copyHistory) bool {
-	l := dataLoss{c, j.sourceCopyInBackup(c.Before, c.Source)}
+	l := dataLoss{c, j.sourceCopyInBackup(c.Before, c.Source).withEarlierCounts()}
 	showsRepair := func(b *state.Backup) bool { return l.isRepairedIn(b, h) }
 	if !c.RepairedAt.IsZero() || j.Cluster.History.NewestUsableBackupSince(c.At, j.Now, showsRepair) != nil {
 		return true
@@ -95,7 +95,7 @@ func markLossesRepairedIn(changes []state.DataChange, earlier, candidates []stat
 			continue
 		}
 		before := lists.Find(earlier, func(b state.Backup) bool { return b.ID == c.Before })
-		l := dataLoss{c, pastCopy{before.Source(c.Source), &before}}
+		l := dataLoss{c, pastCopy{before.Source(c.Source), &before}.withEarlierCounts()}
 		repaired := lists.Filter(candidates, func(b state.Backup) bool {
 			return b.Problem == nil && b.TakenAt.After(c.At) && l.isRepairedIn(&b, h)
 		})

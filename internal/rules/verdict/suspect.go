@@ -28,6 +28,7 @@ func MarkSuspectCopies(
 ) []state.BackupData {
 	h, marked := newCopyHistory(block, earlier, accepted), slices.Clone(copies)
 	h.newCopies = copies
+	restored := make([]pastCopy, len(marked)) // the restored copy that each new one continues, if any
 	for i := range marked {
 		d := &marked[i]
 		d.Suspect, d.Replaces, d.ShrunkFrom, d.LostSince, d.AcceptedAt = "", "", 0, "", h.acceptedAtBySourceID[d.ID()]
@@ -43,7 +44,8 @@ func MarkSuspectCopies(
 		if d.Kind == state.DataImage || d.Durability.IsDisposable() {
 			continue
 		}
-		d.RestoredAsOf = restoredBackup(*d, earlier).TakenAt
+		restoredFrom := cmp.Or(d.RestoredFrom, h.restoreOfSameDatabase(d, earlier))
+		d.RestoredAsOf = restoredBackup(restoredFrom, earlier).TakenAt
 		d.EarlierCorruption = unverifiedCorruptDatabases(d, earlier)
 		if d.Fork != nil {
 			d.Suspect = "is from a host that went back to a snapshot, or has a twin"
@@ -53,8 +55,8 @@ func MarkSuspectCopies(
 			d.Suspect, d.Replaces = "was dumped on "+d.AwayOn+", away from the home of its data", d.ID()
 			continue
 		}
-		if !d.IsOtherDirectory && continuesRestoredCopy(*d, earlier) {
-			d.IsAccepted, d.AcceptedAt = true, d.TakenAt
+		if c := restoredCopy(d, restoredFrom, earlier); !d.IsOtherDirectory && continuesRestoredCopy(*d, c) {
+			d.IsAccepted, d.AcceptedAt, restored[i] = true, d.TakenAt, c
 			markSuspectForCrashingServer(d, crashing)
 			continue
 		}
@@ -91,6 +93,7 @@ func MarkSuspectCopies(
 	}
 	for i := range marked {
 		h.markSuspectIfDirectoryReplaced(&marked[i])
+		h.recordEarlierCounts(&marked[i], restored[i])
 	}
 	return marked
 }

@@ -39,22 +39,24 @@ type pastCopy struct {
 }
 
 // baselineCopies returns the earlier copies that the new copy d is compared with: the last good copy, followed by the
-// good copies of the last day, the largest first. The newest copy with row counts is always included. Apart from the
-// first, none is from before an accepted loss or a reported purge.
+// good copies of the last day and those with the last row counts, the largest first. A copy that only repeats counts
+// comes last, because it may lack the rows. Apart from the last good copy, none is from before an accepted loss or a
+// reported purge.
 func (h copyHistory) baselineCopies(d *state.BackupData) (list []pastCopy) {
-	hasRows := false
-	for _, c := range h.goodCopiesBySourceID[d.ID()] {
-		isRecent := !d.TakenAt.IsZero() && d.TakenAt.Sub(c.backup.TakenAt) <= lossComparisonWindow
-		isFirstWithRows := !hasRows && len(c.Contents) > 0 && len(d.Contents) > 0
-		isWanted := isRecent || isFirstWithRows
+	var current []pastCopy
+	for i, c := range h.goodCopiesBySourceID[d.ID()] {
 		isPurgedSince := slices.ContainsFunc(h.newestBackup.Changes, func(o state.DataChange) bool {
 			return o.Kind == state.RowsPurged && o.Source == d.ID() && o.SeenAt.After(c.backup.TakenAt)
 		})
-		isOutdated := isPurgedSince || c.backup.TakenAt.Before(d.AcceptedAt)
-		if len(list) == 0 || isWanted && !isOutdated {
-			list, hasRows = append(list, c), hasRows || len(c.Contents) > 0
+		if isOutdated := isPurgedSince || c.backup.TakenAt.Before(d.AcceptedAt); i == 0 || !isOutdated {
+			current = append(current, c)
 		}
 	}
+	counted := copiesWithLastCounts(d, current)
+	list = lists.Filter(current, func(c pastCopy) bool {
+		isRecent := !d.TakenAt.IsZero() && d.TakenAt.Sub(c.backup.TakenAt) <= lossComparisonWindow
+		return c == current[0] || isRecent || slices.Contains(counted, c)
+	})
 	slices.SortStableFunc(list[min(1, len(list)):], func(a, b pastCopy) int {
 		sizeA, sizeB := comparableSizes(a.BackupData, b.BackupData)
 		return cmp.Or(
@@ -62,6 +64,9 @@ func (h copyHistory) baselineCopies(d *state.BackupData) (list []pastCopy) {
 			cmp.Compare(sizeB.Bytes, sizeA.Bytes),
 			cmp.Compare(sizeB.Old, sizeA.Old))
 	})
+	if len(current) > 0 && len(current[0].EarlierContents) > 0 && len(d.Contents) > 0 {
+		list = append(list, firstCopyRepeatingCounts(current))
+	}
 	return list
 }
 
@@ -78,14 +83,14 @@ func totalRows(d *state.BackupData) (sum int64) {
 func (h copyHistory) markSuspectIfDataLost(d *state.BackupData) {
 	none, all := &state.BackupData{}, h.allCopiesBySourceID[d.ID()]
 	reported := cmp.Or(h.unacceptedSuspectBySourceID[d.ID()], none)
-	if reported.LostSince != "" && h.markLossSince(d, all[0], none) && len(d.LostTables) > 0 {
+	if reported.LostSince != "" && h.markLossSince(d, all[0].withEarlierCounts(), none) && len(d.LostTables) > 0 {
 		return
 	}
 	for _, c := range all {
 		if reported.LostSince == "" || c.backup.ID != reported.LostSince {
 			continue
 		}
-		if h.markLossSince(d, c, reported) || !hasUnacceptedLoss(c, d) {
+		if h.markLossSince(d, c.withEarlierCounts(), reported) || !hasUnacceptedLoss(c, d) {
 			return
 		}
 		reported = c.BackupData
@@ -104,7 +109,7 @@ func hasUnacceptedLoss(c pastCopy, d *state.BackupData) bool {
 func (h copyHistory) markLossSince(d *state.BackupData, c pastCopy, reported *state.BackupData) bool {
 	d.Suspect, d.ShrunkFrom, d.LostSince, d.LostTables = "", 0, c.backup.ID, slices.Clone(reported.LostTables)
 	for _, was := range c.Contents {
-		if now := d.ContentsLike(was); now != nil {
+		if now := laterCountsOf(was, c.BackupData, d); now != nil {
 			d.Suspect = cmp.Or(d.Suspect, h.markAndDescribeRowLoss(d, c, was, *now, reported))
 		} else if reported.HasLostRows() { // nothing shows that the rows are back
 			d.Suspect = cmp.Or(d.Suspect, reported.Suspect)
@@ -186,8 +191,8 @@ func LostTableNames(d *state.BackupData, earlier *state.BackupData) []string {
 
 func lostTableMarks(d *state.BackupData, earlier *state.BackupData) []string {
 	marks := d.LostTables
-	for _, was := range earlier.Contents {
-		if now := d.ContentsLike(was); now != nil && len(d.LostTables) == 0 {
+	for _, was := range slices.Concat(earlier.Contents, earlier.EarlierContents) {
+		if now := laterCountsOf(was, earlier, d); now != nil && len(d.LostTables) == 0 {
 			marks = slices.Concat(marks, lists.Map(FindRowDrops(was, *now), func(o RowDrop) string {
 				return o.EarlierTable.Mark
 			}))
@@ -251,7 +256,7 @@ func (t tableTrend) hasOnlyGrown(table state.Table) bool {
 func (h copyHistory) tableTrendsByMark(d *state.BackupData, good pastCopy, contents state.Contents) map[string]tableTrend {
 	trends, tables, later, successor := map[string]tableTrend{}, contents.List(), contents.List(), contents
 	for _, c := range h.goodCopiesBySourceID[d.ID()] {
-		earlier := c.ContentsLike(contents)
+		earlier := laterCountsOf(contents, good.BackupData, c.BackupData)
 		if earlier == nil || !c.backup.TakenAt.Before(good.backup.TakenAt) {
 			continue
 		}

@@ -7,38 +7,70 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// continuesRestoredCopy reports whether d is the first copy after a restore and has lost nothing of the copy that was
+// continuesRestoredCopy reports whether d, the first copy after a restore, has lost nothing of the copy that was
 // restored. The backups in between hold a state that was discarded on purpose, so they are not compared.
-func continuesRestoredCopy(d state.BackupData, earlier []state.Backup) bool {
-	if d.RestoredFrom == "" {
+func continuesRestoredCopy(d state.BackupData, restored pastCopy) bool {
+	if restored.BackupData == nil { // the usual comparison has to decide
 		return false
 	}
-	_, node, isOtherCopy := strings.Cut(d.RestoredFrom, "@")
-	restored := restoredBackup(d, earlier)
+	b := *restored.backup
+	b.Kind, b.Suspect, d.RestoredFrom = state.KindRegular, nil, ""
+	acceptAll := func(string) bool { return true }
+	return !MarkSuspectCopies([]state.BackupData{d}, b.Backup, []state.Backup{b}, acceptAll)[0].IsSuspect()
+}
+
+// restoredCopy returns the copy of d's source in the backup that from names, as RevertedPart.From does. Its BackupData
+// is nil if no readable backup has that copy.
+func restoredCopy(d *state.BackupData, from string, earlier []state.Backup) pastCopy {
+	if from == "" {
+		return pastCopy{}
+	}
+	_, node, isOtherCopy := strings.Cut(from, "@")
+	restored := restoredBackup(from, earlier)
 	if held := restored.Source(d.ID() + "@" + node); isOtherCopy && held != nil {
 		asHome := *held
 		asHome.Name, asHome.IsLeftBehind = d.Name, false
 		restored.Data = []state.BackupData{asHome}
 	}
-	if included := copyWithinOuterDirectory(&restored, d); included != nil {
+	if included := copyWithinOuterDirectory(&restored, *d); included != nil {
 		restored.Data = []state.BackupData{*included}
 	}
-	if restored.Problem != nil || !restored.Holds(d.ID()) { // the usual comparison has to decide
-		return false
+	if restored.Problem != nil || !restored.Holds(d.ID()) {
+		return pastCopy{}
 	}
-	restored.Kind, restored.Suspect, d.RestoredFrom = state.KindRegular, nil, ""
-	acceptAll := func(string) bool { return true }
-	return !MarkSuspectCopies([]state.BackupData{d}, restored.Backup, []state.Backup{restored}, acceptAll)[0].IsSuspect()
+	return pastCopy{restored.Source(d.ID()), &restored}
 }
 
-// restoredBackup returns the backup that was restored just before the new copy d was made, or the zero Backup if there
-// is none.
-func restoredBackup(d state.BackupData, earlier []state.Backup) state.Backup {
-	id, _, _ := strings.Cut(d.RestoredFrom, "@")
+// restoredBackup returns the backup that from names, as RevertedPart.From does, or the zero Backup if there is none.
+func restoredBackup(from string, earlier []state.Backup) state.Backup {
+	id, _, _ := strings.Cut(from, "@")
 	if id == "" {
 		return state.Backup{}
 	}
 	return lists.Find(earlier, func(b state.Backup) bool { return b.ID == id })
+}
+
+// restoreOfSameDatabase returns the ID of the backup from which d's database was restored in its other form since d's
+// last copy, or "". Restoring a server's files also takes its dump back, and the other way round.
+func (h copyHistory) restoreOfSameDatabase(d *state.BackupData, earlier []state.Backup) string {
+	all := h.allCopiesBySourceID[d.ID()]
+	if len(all) == 0 || len(d.ServerNames()) == 0 {
+		return ""
+	}
+	for _, id := range (&state.Backup{Data: h.newCopies}).SourcesOfSameDatabase(d) {
+		if id == d.ID() {
+			continue
+		}
+		if from := lists.Find(h.newCopies, func(o state.BackupData) bool { return o.ID() == id }).RestoredFrom; from != "" {
+			return from
+		}
+		for _, c := range h.allCopiesBySourceID[id] {
+			if c.backup.TakenAt.After(all[0].backup.TakenAt) && isFirstAfterRestore(*c.BackupData) {
+				return lists.Find(earlier, func(b state.Backup) bool { return b.TakenAt.Equal(c.RestoredAsOf) }).ID
+			}
+		}
+	}
+	return ""
 }
 
 // backupsWithPostRestoreCopies returns the quick backups and other blocks' backups, each reduced to the copies that
