@@ -17,8 +17,10 @@ import (
 func TestDataIncremental(t *testing.T) {
 	s := newRentedShop(t, lab.Options{Name: "incr", Suite: "current", Managers: 1, Workers: 1})
 	s.hostsHave(containerdStore)
+	mapped := s.mapsAnUpload("old bytes")
 	s.storesOnlyChanges()
 	s.readsSnapshots()
+	s.skipsResticUntilAWrite(mapped)
 	if torture() {
 		s.prints(s.does("backup", "drill", "-only=application.shop"), "restored volume.shop_pgdata", "4 of 4 services", "shop is proved")
 	}
