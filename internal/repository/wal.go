@@ -160,7 +160,7 @@ func (w WALArchive) readStreams(ctx context.Context, database string) (streams [
 // withInvalidBatches appends the batches with invalid manifests that end a stream, as damaged ones. It leaves out those
 // that no run can have stored there, or that hold nothing.
 func (w WALArchive) withInvalidBatches(valid, invalid []state.WALBatch) []state.WALBatch {
-	batches := slices.Clone(valid)
+	batches := slices.Clip(valid)
 	for _, b := range invalid {
 		continuesStream := b.Start <= batches[len(batches)-1].End && b.Until.After(state.LastWALTime(batches))
 		if continuesStream && b.HasSegments() && !b.Until.After(w.repo.clock.Now()) {
@@ -185,15 +185,19 @@ func (w WALArchive) objectsByStream(
 	for len(objects) > 0 { // Each turn takes the next objects that share a directory.
 		parent, _ := path.Split(objects[0].Key)
 		count := slices.IndexFunc(objects, func(o store.Object) bool {
-			other, _ := path.Split(o.Key)
-			return other != parent
+			name, isBelow := strings.CutPrefix(o.Key, parent)
+			return !isBelow || strings.Contains(name, "/")
 		})
 		if count < 0 {
 			count = len(objects)
 		}
 		dir := path.Dir(strings.TrimPrefix(objects[0].Key, w.prefix()))
 		if strings.Count(dir, "/") == 1 && layout.IsBackupID(path.Base(dir)) {
-			byStream[dir] = append(byStream[dir], objects[:count]...)
+			if earlier := byStream[dir]; earlier != nil { // a subdirectory has come between
+				byStream[dir] = slices.Concat(earlier, objects[:count])
+			} else {
+				byStream[dir] = objects[:count]
+			}
 		}
 		objects = objects[count:]
 	}
@@ -201,23 +205,40 @@ func (w WALArchive) objectsByStream(
 }
 
 // committedBatches returns the batches that have a manifest, sorted by their end. One that lacks its archive is damaged.
+// The objects must be of one directory and sorted by key, so that the files of a batch follow each other.
 func committedBatches(objects []store.Object) (batches []state.WALBatch) {
-	hasArchive := make(map[state.WALBatch]bool, len(objects)/2)
-	for _, o := range objects {
-		switch b, suffix, isBatch := parseBatchName(path.Base(o.Key)); {
-		case isBatch && suffix == walManifestSuffix:
+	batches = slices.Grow(batches, len(objects)/2)
+	for len(objects) > 0 {
+		dir, name := path.Split(objects[0].Key)
+		b, suffix, isBatch := parseBatchName(name)
+		if !isBatch {
+			objects = objects[1:]
+			continue
+		}
+		stem := strings.TrimSuffix(objects[0].Key, suffix)
+		var hasManifest, hasArchive bool
+		var note walNote
+		for ; len(objects) > 0; objects = objects[1:] {
+			suffix, hasStem := strings.CutPrefix(objects[0].Key, stem)
+			if !hasStem || !strings.HasPrefix(suffix, ".") {
+				break
+			}
+			switch {
+			case suffix == walManifestSuffix:
+				hasManifest = true
+			case layout.IsStoredName(objects[0].Key[len(dir):]):
+				hasArchive = true
+			default:
+				note = note.orLater(suffix)
+			}
+		}
+		if b.IsDamaged = note.isDamaged || b.HasSegments() && !hasArchive; hasManifest {
 			batches = append(batches, b)
-		case isBatch && layout.IsStoredName(path.Base(o.Key)):
-			hasArchive[b] = true
 		}
 	}
 	slices.SortFunc(batches, func(a, b state.WALBatch) int {
 		return cmp.Or(cmp.Compare(a.End, b.End), cmp.Compare(a.Start, b.Start), a.Until.Compare(b.Until))
 	})
-	noteByBatch := lastWALNotes(objects)
-	for i, b := range batches {
-		batches[i].IsDamaged = noteByBatch[b].isDamaged || b.HasSegments() && !hasArchive[b]
-	}
 	return batches
 }
 

@@ -3,6 +3,7 @@ package repository
 import (
 	"context"
 	"path"
+	"strings"
 
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
@@ -16,7 +17,7 @@ const checkedNoteSuffix = ".checked"
 // lastCheckedBatch returns the last batch in a stream's directory that has such a note, or the zero batch.
 func lastCheckedBatch(objects []store.Object) (last state.WALBatch) {
 	for _, o := range objects {
-		if path.Ext(o.Key) != checkedNoteSuffix {
+		if !strings.HasSuffix(o.Key, checkedNoteSuffix) {
 			continue
 		}
 		if b, _, isBatch := parseBatchName(path.Base(o.Key)); isBatch && b.End > last.End {

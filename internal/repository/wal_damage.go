@@ -6,6 +6,7 @@ import (
 	"path"
 	"regexp"
 	"strconv"
+	"strings"
 
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
@@ -24,23 +25,25 @@ type walNote struct {
 	isDamaged bool
 }
 
-// lastWALNotes returns the last note of each batch in a stream's directory that has one.
-func lastWALNotes(objects []store.Object) map[state.WALBatch]walNote {
-	noteByBatch := map[state.WALBatch]walNote{}
-	for _, o := range objects {
-		if extension := path.Ext(o.Key); extension != "."+damagedNoteWord && extension != "."+intactNoteWord {
-			continue
-		}
-		b, suffix, isBatch := parseBatchName(path.Base(o.Key))
-		parts := walNoteSuffixPattern.FindStringSubmatch(suffix)
-		if !isBatch || parts == nil {
-			continue
-		}
-		if number, _ := strconv.Atoi(parts[1]); number > noteByBatch[b].number {
-			noteByBatch[b] = walNote{number: number, isDamaged: parts[2] == damagedNoteWord}
+// orLater returns the note that a file's suffix names if that has a higher number, and else n.
+func (n walNote) orLater(suffix string) walNote {
+	if parts := walNoteSuffixPattern.FindStringSubmatch(suffix); parts != nil {
+		if number, _ := strconv.Atoi(parts[1]); number > n.number {
+			return walNote{number: number, isDamaged: parts[2] == damagedNoteWord}
 		}
 	}
-	return noteByBatch
+	return n
+}
+
+// lastWALNote returns the last note of a batch among the files of its stream, or the zero value.
+func lastWALNote(objects []store.Object, b state.WALBatch) (last walNote) {
+	stem := batchName(b)
+	for _, o := range objects {
+		if suffix, isOfBatch := strings.CutPrefix(path.Base(o.Key), stem); isOfBatch {
+			last = last.orLater(suffix)
+		}
+	}
+	return last
 }
 
 // WALDamageError reports that a repository's copy of a batch is damaged.
@@ -71,8 +74,7 @@ func (w WALArchive) recordCheck(ctx context.Context, s *state.WALStream, b state
 	if err != nil {
 		return err
 	}
-	named, _, _ := parseBatchName(batchName(b) + walManifestSuffix) // A name has only whole seconds.
-	last := lastWALNotes(objects)[named]
+	last := lastWALNote(objects, b)
 	if last.isDamaged == isDamaged {
 		return nil
 	}

@@ -1,10 +1,12 @@
 package repository
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -23,5 +25,30 @@ func TestBatchNames(t *testing.T) {
 		if _, _, isBatch := parseBatchName(name); isBatch {
 			t.Errorf("%q counts as a batch", name)
 		}
+	}
+}
+
+func TestCommittedBatchesGroupTheirFiles(t *testing.T) {
+	suffixesByStart := [][]string{
+		{".a.tar.zst", ".json"},
+		{".json", ".z.tar.zst", "x.json"},
+		{".a.tar.zst"},
+		{".json", "x.tar.zst"},
+		{".1.damaged", ".a.tar.zst", ".json"},
+		{".10.intact", ".9.damaged", ".a.tar.zst", ".json"},
+	}
+	objects := []store.Object{{Key: "stream/.DS_Store"}}
+	for start, suffixes := range suffixesByStart {
+		name := batchName(state.WALBatch{Start: state.LSN(start), End: state.LSN(start + 1)})
+		for _, suffix := range suffixes {
+			objects = append(objects, store.Object{Key: "stream/" + name + suffix})
+		}
+	}
+	want := []state.WALBatch{
+		{Start: 0, End: 1}, {Start: 1, End: 2}, {Start: 3, End: 4, IsDamaged: true}, {Start: 4, End: 5, IsDamaged: true},
+		{Start: 5, End: 6},
+	}
+	if got := committedBatches(objects); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -87,18 +87,22 @@ func (places placeList) list(ctx context.Context, database string) {
 	})
 }
 
-// copyMissing gives each repository the batches that it has missed or that are damaged there, and lists the repositories afresh.
+// copyMissing gives each repository the batches that it has missed or that are damaged there, by their last listings.
 func (places placeList) copyMissing(ctx context.Context, database string) {
-	if len(places.usable()) < 2 {
-		return
-	}
-	places.list(ctx, database)
 	for _, to := range places.usable() {
 		for _, from := range places.usable() {
 			if from != to && to.err == nil {
 				to.err = to.copyMissing(ctx, from, database)
 			}
 		}
+	}
+}
+
+// copyNew is copyMissing after a run has stored batches.
+func (places placeList) copyNew(ctx context.Context, database string) {
+	if len(places.usable()) > 1 {
+		places.list(ctx, database)
+		places.copyMissing(ctx, database)
 	}
 }
 

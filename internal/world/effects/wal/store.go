@@ -74,7 +74,7 @@ func (places placeList) store(ctx context.Context, s Server) (stored ports.Store
 			to.err = r.store(ctx)
 		}
 		if to.err == nil {
-			places.copyMissing(ctx, s.Name)
+			places.copyNew(ctx, s.Name)
 			r.result.Uncopied, r.result.WasSlotDropped = places.failures(), wasSlotDropped
 			r.result.HasFoundDamage = slices.ContainsFunc(places, func(p *place) bool { return p.hasNewDamage })
 			return r.result, nil
