@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	jsonv2 "github.com/go-json-experiment/json"
 	json "github.com/go-json-experiment/json/v1"
 
 	"github.com/requeen/requeen/internal/state"
@@ -12,8 +13,16 @@ import (
 // unmarshalManifest decodes a manifest as encoding/json does, but with the code of its version 2, which is faster and shares
 // equal strings.
 func unmarshalManifest(data []byte) (state.Backup, error) {
+	// The errors and partial results of encoding/json cost a second pass over the text, which only an invalid one needs.
+	if b, err := unmarshalManifestWith(data, json.ReportErrorsWithLegacySemantics(false)); err == nil {
+		return b, nil
+	}
+	return unmarshalManifestWith(data, json.ReportErrorsWithLegacySemantics(true))
+}
+
+func unmarshalManifestWith(data []byte, errorStyle json.Options) (state.Backup, error) {
 	b := state.Backup{Data: roomForSources(data)}
-	err := json.Unmarshal(data, &b)
+	err := jsonv2.Unmarshal(data, &b, json.DefaultOptionsV1(), errorStyle)
 	if len(b.Data) == 0 && cap(b.Data) > 0 { // the manifest has no such key
 		b.Data = nil
 	}

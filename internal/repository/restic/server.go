@@ -39,13 +39,14 @@ const (
 	configFile   = "config"
 )
 
-var (
-	// IsID reports whether a string has the format of a restic ID, which is a SHA-256 digest in hexadecimal.
-	IsID = regexp.MustCompile(`^[0-9a-f]{64}$`).MatchString
-	// requestPathPattern matches the path of a REST request. It captures "config", or else a directory and an optional
-	// file ID.
-	requestPathPattern = regexp.MustCompile(`^/(?:(config)|(data|index|keys|locks|snapshots)/([0-9a-f]{64})?)$`)
-)
+// IsID reports whether a string has the format of a restic ID, which is a SHA-256 digest in hexadecimal.
+func IsID(text string) bool {
+	return len(text) == 64 && !strings.ContainsFunc(text, func(c rune) bool { return (c < '0' || c > '9') && (c < 'a' || c > 'f') })
+}
+
+// requestPathPattern matches the path of a REST request. It captures "config", or else a directory and an optional
+// file ID.
+var requestPathPattern = regexp.MustCompile(`^/(?:(config)|(data|index|keys|locks|snapshots)/([0-9a-f]{64})?)$`)
 
 // maxLocksPerProcess is the maximum number of locks that one restic process may hold. It limits the memory that they can use.
 const maxLocksPerProcess = 16
