@@ -11,27 +11,41 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// IsRepositoryLostWith reports whether the named repository is stored on a node's host, and is not declared to survive
-// the loss of that host.
-func IsRepositoryLostWith(cfg *schema.Config, st *state.State, repository, node string) bool {
-	r := cfg.Repository(repository)
-	if r == nil || r.SurvivesHostLoss {
-		return false
+// RepositoryHosts has the names of the nodes on whose hosts each repository is stored. It omits a repository that is declared
+// to survive the loss of its host.
+type RepositoryHosts map[string][]string
+
+// FindRepositoryHosts returns the hosts of all declared repositories.
+func FindRepositoryHosts(cfg *schema.Config, st *state.State) RepositoryHosts {
+	hosts := RepositoryHosts{}
+	for i := range cfg.Repositories {
+		r := &cfg.Repositories[i]
+		server, isKnown := repositoryServer(r, st.Repository(r.Name))
+		if r.SurvivesHostLoss || !isKnown {
+			continue
+		}
+		for k := range cfg.Nodes {
+			if n := &cfg.Nodes[k]; isServer(n, st, r, server) {
+				hosts[r.Name] = append(hosts[r.Name], n.Name)
+			}
+		}
 	}
-	server, isKnown := repositoryServer(r, st.Repository(repository))
-	if !isKnown {
-		return false
-	}
+	return hosts
+}
+
+// IsLostWith reports whether the named repository is lost with a node's host.
+func (hosts RepositoryHosts) IsLostWith(repository, node string) bool {
+	return slices.Contains(hosts[repository], node)
+}
+
+// isServer reports whether a node's host is the server of a repository.
+func isServer(n *schema.Node, st *state.State, r *schema.Repository, server string) bool {
 	if server == "" || isLoopback(server) {
-		return node == st.ObservedOn && cfg.Node(node) != nil
+		return n.Name == st.ObservedOn
 	}
-	declared := cfg.Node(node)
-	if declared == nil {
-		return false
-	}
-	h := st.Host(node)
-	isOwnName := server == declared.Address || h != nil && server == h.Hostname
-	return isOwnName || server == declared.Connection.SSH.Host && !isOtherSSHServer(r, declared.Connection.SSH.Port)
+	h := st.Host(n.Name)
+	isOwnName := server == n.Address || h != nil && server == h.Hostname
+	return isOwnName || server == n.Connection.SSH.Host && !isOtherSSHServer(r, n.Connection.SSH.Port)
 }
 
 // MayRepositoryBeForwarded reports whether the named repository is served at a loopback address. That server may store the

@@ -43,6 +43,7 @@ type lossPredictor struct {
 	cluster           *cluster.Cluster
 	needs             []*cluster.Need
 	sourceProtections []cluster.Protection
+	repositoryHosts   cluster.RepositoryHosts
 	// intervalSecondsByBlock maps the name of each backup block to the seconds between its scheduled runs.
 	intervalSecondsByBlock map[string]int64
 	// droppedSourceIDs lists the IDs of the sources that a plan removes from the backups.
@@ -56,6 +57,7 @@ func newLossPredictor(in plan.Input) *lossPredictor {
 			HelperSystems: in.HelperSystems, HelperLacks: in.HelperLacks,
 		},
 		cluster:                cluster.Join(in.Config, in.State),
+		repositoryHosts:        cluster.FindRepositoryHosts(in.Config, in.State),
 		intervalSecondsByBlock: map[string]int64{},
 	}
 	s.needs = s.cluster.DueBackups.Needs(in.Now, func(string) bool { return false })
@@ -228,7 +230,7 @@ var repositoryLostWithHost = &state.Problem{Text: "it is stored on a lost host"}
 func (s *lossPredictor) stateWithoutRepositoriesOn(nodes []string) *state.State {
 	st := *s.in.State
 	st.Repositories = lists.Map(st.Repositories, func(r state.Repository) state.Repository {
-		isLostWith := func(node string) bool { return cluster.IsRepositoryLostWith(s.in.Config, s.in.State, r.Name, node) }
+		isLostWith := func(node string) bool { return s.repositoryHosts.IsLostWith(r.Name, node) }
 		if r.Lock = nil; slices.ContainsFunc(nodes, isLostWith) {
 			return state.Repository{Name: r.Name, URL: r.URL, Looked: state.Absent, Problem: repositoryLostWithHost}
 		}

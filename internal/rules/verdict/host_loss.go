@@ -34,8 +34,9 @@ func (j *judge) checkRecoveryFromHostLoss(protections []cluster.Protection) {
 	if !j.Cluster.Quorum.IsSwarmUsable() { // the hosts' data and shares may not have been observed
 		return
 	}
+	repositories := cluster.FindRepositoryHosts(j.Cluster.Declared, j.Cluster.Observed)
 	for _, n := range j.Cluster.Membership.Nodes {
-		j.checkBackupsOnHost(n, protections)
+		j.checkBackupsOnHost(n, repositories, protections)
 	}
 	for _, n := range j.Needs {
 		j.checkUnsafeStoreCopies(n, protections)
@@ -66,11 +67,9 @@ type backupsOnHost struct {
 
 // checkBackupsOnHost adds a flaw for the applications with a part that is lost with a node's host, and whose only backups
 // are lost with it too. A part is a source, a standalone container, or the swarm's state if no other node is a manager.
-func (j *judge) checkBackupsOnHost(host *cluster.Node, protections []cluster.Protection) {
+func (j *judge) checkBackupsOnHost(host *cluster.Node, repositories cluster.RepositoryHosts, protections []cluster.Protection) {
 	node := host.Declared.Name
-	isLost := func(repository string) bool {
-		return cluster.IsRepositoryLostWith(j.Cluster.Declared, j.Cluster.Observed, repository, node)
-	}
+	isLost := func(repository string) bool { return repositories.IsLostWith(repository, node) }
 	if !slices.ContainsFunc(j.Needs, func(n *cluster.Need) bool { return slices.ContainsFunc(n.Block.Places(), isLost) }) {
 		return
 	}
