@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -69,10 +70,9 @@ func (all Homes) Of(service, id string) *Home {
 
 // OfService returns the homes of all volumes and directories of a service.
 func (all Homes) OfService(service string) (homes Homes) {
-	for i := range all { // by index, because a Home is large
-		if all[i].Service == service {
-			homes = append(homes, all[i])
-		}
+	first := sort.Search(len(all), func(i int) bool { return all[i].Service >= service })
+	for i := first; i < len(all) && all[i].Service == service; i++ {
+		homes = append(homes, all[i])
 	}
 	return homes
 }

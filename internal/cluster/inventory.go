@@ -120,9 +120,11 @@ func (ss *Sources) idInBlock(n *Need, s applications.Source) string {
 	if block.Applications == nil || s.NodeLacksConnection || ss.Inventory().IsExcluded(s, block.Applications) {
 		return ""
 	}
-	for _, d := range n.Sources {
-		if d.inventoryEntry.Kind == state.DataDirectory && d.inventoryEntry.DirectoryArchiveContains(s) {
-			return d.ID()
+	if s.Kind == state.DataDirectory {
+		for _, d := range n.Sources {
+			if d.inventoryEntry.Kind == state.DataDirectory && d.inventoryEntry.DirectoryArchiveContains(s) {
+				return d.ID()
+			}
 		}
 	}
 	if len(block.Included()) > 0 && !state.IncludesApplication(block.Included(), ss.workloads.ApplicationsOf(s)...) {

@@ -25,7 +25,8 @@ func (n *Need) ConvertToQuickBackup(only []string) {
 	n.Quick = only
 	n.Reason = "you asked for a quick backup of " + words.List(only)
 	n.Sources = lists.Filter(n.Sources, func(s *Source) bool { return s.hasFilesOfApplications(only) })
-	n.Coverage = lists.Filter(n.Coverage, func(s Coverage) bool { return slices.Contains(n.Sources, s.Source) })
+	isKept := lists.Set(n.Sources)
+	n.Coverage = lists.Filter(n.Coverage, func(s Coverage) bool { return isKept[s.Source] })
 	n.Block.Consistency = schema.ConsistencyLive
 	n.Block.Keep, n.Block.Drill, n.Block.Copies = nil, nil, nil
 	n.Unlooked = nil

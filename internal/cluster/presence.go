@@ -19,6 +19,8 @@ type BackupDataLocator struct {
 	workloads  *Workloads
 	homes      *DataHomes
 	sources    *Sources
+
+	copies memo[entryList, map[string][]int]
 }
 
 // CurrentLocationOf returns a new Source that describes where a backed-up source belongs now. ok is false if that is not known.
@@ -75,7 +77,7 @@ func (loc *BackupDataLocator) CurrentLocationOf(b *state.Backup, held state.Back
 func (loc *BackupDataLocator) currentSourcesOf(b *state.Backup, held state.BackupData) (declared, found *Source) {
 	var relabelled *Source
 	discoveredName := discoveredNameOf(held)
-	for _, s := range loc.sources.All {
+	for _, s := range loc.sources.matchingAny(held.Name, discoveredName, held.Location()) {
 		hasSameLabel := !s.IsDiscovered && s.Name == held.Name
 		switch {
 		case s.Kind != held.Kind:

@@ -27,6 +27,8 @@ type Sources struct {
 	workloads  *Workloads
 	homes      *DataHomes
 
+	// positionsByKey has the positions in All by name, and those of declared sources also by volume or path.
+	positionsByKey map[string][]int
 	// cachedInventory caches the result of Inventory. It is nil until the first call.
 	cachedInventory *applications.Inventory
 }
@@ -108,6 +110,28 @@ func (ss *Sources) OfBlock(block string) []*Source {
 	return lists.Filter(ss.All, func(s *Source) bool { return s.Block == block })
 }
 
+func (ss *Sources) add(s *Source) {
+	if ss.positionsByKey == nil {
+		ss.positionsByKey = map[string][]int{}
+	}
+	ss.positionsByKey[s.Name] = append(ss.positionsByKey[s.Name], len(ss.All))
+	if location := cmp.Or(s.Volume, s.Path); !s.IsDiscovered {
+		ss.positionsByKey[location] = append(ss.positionsByKey[location], len(ss.All))
+	}
+	ss.All = append(ss.All, s)
+}
+
+// matchingAny returns the sources that have one of the keys as their name, and the declared ones that have one as their
+// volume or path. They are in the order of All.
+func (ss *Sources) matchingAny(keys ...string) []*Source {
+	var positions []int
+	for _, key := range keys {
+		positions = append(positions, ss.positionsByKey[key]...)
+	}
+	slices.Sort(positions)
+	return lists.Map(slices.Compact(positions), func(at int) *Source { return ss.All[at] })
+}
+
 func (ss *Sources) resolveAll() {
 	for i := range ss.Declared.Backups {
 		b := &ss.Declared.Backups[i]
@@ -119,7 +143,7 @@ func (ss *Sources) resolveAll() {
 			if asWritten := ss.homes.Declared.Backups[i].Data[k]; asWritten.Node != d.Node {
 				s.DeclaredNode = asWritten.Node
 			}
-			ss.All = append(ss.All, s)
+			ss.add(s)
 		}
 		if b.Applications != nil {
 			for _, found := range ss.Inventory().SourcesIncludedBy(*b) {
@@ -128,7 +152,7 @@ func (ss *Sources) resolveAll() {
 					found, isListed = found.PrunedImageForNextBackup(ss.history.newestOfBlock(b.Name))
 				}
 				if s := ss.discoveredSource(b, found); isListed && s.hasFilesOfApplications(b.Included()) {
-					ss.All = append(ss.All, s)
+					ss.add(s)
 				}
 			}
 		}

@@ -113,21 +113,42 @@ func (loc *BackupDataLocator) nodeWithAllDataOf(b *state.Backup, nodeID string) 
 // hasOtherCopyForNode reports whether a backup has another copy of the same volume or directory that is in use and
 // belongs on the named node.
 func (loc *BackupDataLocator) hasOtherCopyForNode(b *state.Backup, held state.BackupData, node string) bool {
+	isOtherCopy := func(at int) bool {
+		o := &b.Data[at]
+		if o.Kind != held.Kind || o.Name == held.Name || o.Missing || loc.homes.IsOldCopyInBackup(b, *o) {
+			return false
+		}
+		return loc.membership.Successor(o.Node, o.NodeID) == loc.membership.Node(node)
+	}
+	return slices.ContainsFunc(loc.positionsOfCopies(b, &held), isOtherCopy)
+}
+
+// entryList identifies a backup's list of sources. Copies of a backup share it, and one with borrowed sources has another.
+// The entries of a list must keep their locations and positions once a locator has seen it.
+type entryList struct {
+	first  *state.BackupData
+	length int
+}
+
+// positionsOfCopies returns the positions of a backup's entries that have the volume name or the path of held.
+func (loc *BackupDataLocator) positionsOfCopies(b *state.Backup, held *state.BackupData) []int {
+	if len(b.Data) == 0 {
+		return nil
+	}
 	locationOf := func(d *state.BackupData) string {
 		if d.Found {
 			return state.UnescapeSourceNameWithoutNode(d.Name)
 		}
 		return cmp.Or(d.Volume, d.Path)
 	}
-	location := locationOf(&held)
-	isOtherCopy := func(o *state.BackupData) bool {
-		isCopy := o.Kind == held.Kind && locationOf(o) == location && o.Name != held.Name
-		if !isCopy || o.Missing || loc.homes.IsOldCopyInBackup(b, *o) {
-			return false
+	return loc.copies.get(entryList{&b.Data[0], len(b.Data)}, func() map[string][]int {
+		positions := make(map[string][]int, len(b.Data))
+		for i := range b.Data {
+			location := locationOf(&b.Data[i])
+			positions[location] = append(positions[location], i)
 		}
-		return loc.membership.Successor(o.Node, o.NodeID) == loc.membership.Node(node)
-	}
-	return lists.FindPointer(b.Data, isOtherCopy) != nil
+		return positions
+	})[locationOf(held)]
 }
 
 // wasRecordedAs reports whether a data home or a backup records the lost node with an ID under a name that n has or

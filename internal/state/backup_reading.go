@@ -10,7 +10,8 @@ const IncrementalFileOverheadBytes = 1792
 // restore takes from earlier backups, do not count.
 func (b *Backup) FirstRead() time.Time {
 	first := b.TakenAt
-	for _, d := range b.Data {
+	for i := range b.Data {
+		d := &b.Data[i]
 		isOwnData := d.Earlier == "" && d.Image == nil
 		if isOwnData && !d.TakenAt.IsZero() && d.TakenAt.Before(first) {
 			first = d.TakenAt

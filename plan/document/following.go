@@ -39,7 +39,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		needsBackup := p.AsOf != "" || cluster.ForkOfSource(forks, part.ID) != nil
 		if b := c.History.BackupThatRecoveryWouldUse(part.ID, now); b != nil && (b.ID != restored || needsBackup) {
 			part.OutdatedAt = b.TakenAt
-			parts = lists.AppendIfAbsent(parts, part)
+			parts = append(parts, part)
 		}
 	}
 	if r := p.Rollback; r != nil {
@@ -47,6 +47,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 			add(state.RevertedPart{ID: id, From: r.Backup}, r.Backup)
 		}
 	}
+	inner := lists.Filter(c.Sources.All, func(s *cluster.Source) bool { return s.Layout != nil && s.Layout.Outer != "" })
 	for _, s := range p.Steps {
 		if s.Kind != RestoreVolume && s.Kind != RestoreFiles {
 			continue
@@ -61,7 +62,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 			}
 			continue
 		}
-		for _, nested := range lists.Filter(c.Sources.All, s.overwritesNestedSource) {
+		for _, nested := range lists.Filter(inner, s.overwritesNestedSource) {
 			add(state.RevertedPart{ID: nested.ID(), From: d.Backup}, d.Backup)
 		}
 		part := state.RevertedPart{ID: d.Kind + "." + d.Name}
@@ -92,7 +93,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		}
 		add(part, d.Backup)
 	}
-	return parts
+	return lists.Unique(parts)
 }
 
 // restoresDatabaseOf returns a function that reports whether the step restores the source of a database whose WAL a
@@ -131,9 +132,6 @@ func (s Step) targetsOtherNodeThanRecovery(membership *cluster.Membership, b *st
 func (s Step) overwritesNestedSource(source *cluster.Source) bool {
 	d := s.DataRestore
 	if s.Kind != RestoreVolume || d.Path == "" {
-		return false
-	}
-	if source.Layout == nil || source.Layout.Outer == "" {
 		return false
 	}
 	isOwnCopy := d.Inside == nil && d.Path == source.Path

@@ -15,8 +15,8 @@ type CurrentDataLocation struct {
 
 func (f *sourceFinder) dataHomes(kind, subject string) []CurrentDataLocation {
 	var homes []CurrentDataLocation
-	for i := range f.CurrentDataLocations {
-		if h := &f.CurrentDataLocations[i]; h.VolumeNameOrPath == subject && h.Kind == kind {
+	for _, at := range f.homePositionsBySubject[subject] {
+		if h := &f.CurrentDataLocations[at]; h.Kind == kind {
 			homes = append(homes, *h)
 		}
 	}

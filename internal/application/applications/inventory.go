@@ -169,6 +169,8 @@ type sourceFinder struct {
 	DiscoveryInput
 	services map[string]*state.Application
 	sources  map[sourceKey]*Source
+	// homePositionsBySubject has the positions in CurrentDataLocations by volume name or path.
+	homePositionsBySubject map[string][]int
 }
 
 type sourceKey struct{ kind, node, subject, variant string }
@@ -210,6 +212,10 @@ func newFinder(in DiscoveryInput) *sourceFinder {
 	f := &sourceFinder{DiscoveryInput: in, services: map[string]*state.Application{}, sources: map[sourceKey]*Source{}}
 	for i := range in.Swarm.Applications {
 		f.services[in.Swarm.Applications[i].Name] = &in.Swarm.Applications[i]
+	}
+	f.homePositionsBySubject = map[string][]int{}
+	for i, h := range in.CurrentDataLocations {
+		f.homePositionsBySubject[h.VolumeNameOrPath] = append(f.homePositionsBySubject[h.VolumeNameOrPath], i)
 	}
 	return f
 }

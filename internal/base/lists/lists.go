@@ -71,6 +71,25 @@ func SortedUnique[T cmp.Ordered](list []T) []T {
 	return slices.Compact(slices.Sorted(slices.Values(list)))
 }
 
+// Unique returns the first of each group of equal items, in order, in a new slice.
+func Unique[T comparable](list []T) []T {
+	isSeen := make(map[T]bool, len(list))
+	return Filter(list, func(item T) bool {
+		isFirst := !isSeen[item]
+		isSeen[item] = true
+		return isFirst
+	})
+}
+
+// Set returns a map that is true for each item, for a list that is searched many times.
+func Set[T comparable](list []T) map[T]bool {
+	set := make(map[T]bool, len(list))
+	for _, item := range list {
+		set[item] = true
+	}
+	return set
+}
+
 // AppendIfAbsent appends each item that list does not contain yet, and returns the extended list.
 func AppendIfAbsent[T comparable](list []T, items ...T) []T {
 	for _, item := range items {

@@ -34,3 +34,9 @@ func TestPointerIsIntoTheList(t *testing.T) {
 		t.Error("not the address of the first match")
 	}
 }
+
+func TestUniqueKeepsTheFirstOfEach(t *testing.T) {
+	if got := Unique([]int{3, 1, 3, 2, 1}); !slices.Equal(got, []int{3, 1, 2}) || Unique([]int{}) != nil {
+		t.Errorf("got %v, or an empty result is not nil", got)
+	}
+}

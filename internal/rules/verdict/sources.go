@@ -30,9 +30,11 @@ type sourceWithBackups struct {
 func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (list []sourceWithBackups) {
 	for i, d := range n.Sources {
 		s := sourceWithBackups{id: d.ID(), node: d.Node, applications: slices.Clone(d.Applications), observedSource: d}
-		for _, p := range protections {
-			if p.IDInBlock == s.id && !d.IsDiscovered {
-				s.applications = lists.AppendIfAbsent(s.applications, j.Cluster.Workloads.ApplicationsOf(p.Source)...)
+		if !d.IsDiscovered {
+			for _, p := range protections {
+				if p.IDInBlock == s.id {
+					s.applications = lists.AppendIfAbsent(s.applications, j.Cluster.Workloads.ApplicationsOf(p.Source)...)
+				}
 			}
 		}
 		if n.Coverage != nil {

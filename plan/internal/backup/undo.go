@@ -301,7 +301,8 @@ func (p *Planner) whyUndoCannotBeStored(u *undoBackup) string {
 // chooseUndoSources returns the sources of a block that the undo of r holds, prepared for reading while their users are
 // stopped. It sets the parts of u, and lists the replaced sources that the block can't save.
 func (p *Planner) chooseUndoSources(u *undoBackup, r data.Restore, n *cluster.Need) (sources []*cluster.Source) {
-	prepared := lists.Map(n.Sources, func(s *cluster.Source) *cluster.Source { return withoutOwnStop(s, r) })
+	isStopped := lists.Set(r.StoppedServices())
+	prepared := lists.Map(n.Sources, func(s *cluster.Source) *cluster.Source { return withoutOwnStop(s, r, isStopped) })
 	readable := lists.Filter(prepared, func(s *cluster.Source) bool {
 		if s.Dump != nil && !p.hasRunningTask(s.Dump.Service) {
 			return false
@@ -311,30 +312,34 @@ func (p *Planner) chooseUndoSources(u *undoBackup, r data.Restore, n *cluster.Ne
 	})
 	var parts []string
 	u.unsaved = nil
+	holders := newHolderIndex(readable)
 	for _, d := range r.ReplacedSources() {
-		holder, part := sourceHolding(d, readable)
+		holder, part := sourceHolding(d, holders.candidatesFor(d))
 		// The paths of single files are relative to their source.
 		hasOtherRoot := r.Purpose == data.PurposeFiles && holder != nil && part != holder.ID() && part != d.BackupRecord.ID()
 		if holder == nil || hasOtherRoot {
 			u.unsaved = append(u.unsaved, d.BackupRecord.ID())
 			continue
 		}
-		sources, parts = lists.AppendIfAbsent(sources, holder), lists.AppendIfAbsent(parts, part)
+		sources, parts = append(sources, holder), append(parts, part)
 		if r.Purpose == data.PurposeFiles {
 			continue
 		}
 		away := p.Cluster.Homes.OnlyMisplacedNode(holder.ID())
+		if away == nil && d.Destination.Path == "" {
+			continue
+		}
 		for _, s := range readable {
 			isOverwritten := s.Node == holder.Node && s.Path != "" && d.OverwritesDirectory(s.Path)
 			if isOverwritten && s != holder {
-				sources, parts = lists.AppendIfAbsent(sources, s), lists.AppendIfAbsent(parts, s.ID())
+				sources, parts = append(sources, s), append(parts, s.ID())
 			}
 			if away != nil && s.ID() == holder.ID()+"@"+away.Declared.Name {
-				sources = lists.AppendIfAbsent(sources, s) // The service has written to this copy.
+				sources = append(sources, s) // The service has written to this copy.
 			}
 		}
 	}
-	u.Parts = selection.OnlyAndExcludeFlags(parts, nil)
+	sources, u.Parts = lists.Unique(sources), selection.OnlyAndExcludeFlags(lists.Unique(parts), nil)
 	if rollback := p.Plan.Rollback; rollback != nil {
 		u.Parts = rollback.UndoParts
 		sources = lists.AppendIfAbsent(sources, p.otherSourcesOfRollback(r, *n, readable)...)
@@ -384,19 +389,44 @@ func (p *Planner) imagesWithReplacedTags(r data.Restore, readable []*cluster.Sou
 
 // withoutOwnStop returns a copy of a source without the stops and commands that make it consistent in other backups. It
 // counts as quiesced only if the stop of r does all that they would do.
-func withoutOwnStop(s *cluster.Source, r data.Restore) *cluster.Source {
+func withoutOwnStop(s *cluster.Source, r data.Restore, isStopped map[string]bool) *cluster.Source {
 	own := *s
 	own.BeforeCommand, own.AfterCommand, own.Quiesce = nil, nil, nil
 	if r.Purpose == data.PurposeFiles {
 		own.MaxPause = 0
 	}
-	keepsRunning := func(service string) bool { return !slices.Contains(r.StoppedServices(), service) }
+	keepsRunning := func(service string) bool { return !isStopped[service] }
 	lacksOwnMethod := s.BeforeCommand != nil || slices.ContainsFunc(s.Quiesce, keepsRunning) ||
 		s.AfterCommand != nil && len(s.Quiesce) == 0
 	if own.Dump == nil && (lacksOwnMethod || r.Purpose == data.PurposeFiles) {
 		own.Consistency = state.DataLive
 	}
 	return &own
+}
+
+// holderIndex narrows the search of sourceHolding.
+type holderIndex struct {
+	all      []*cluster.Source
+	byVolume map[string][]*cluster.Source
+}
+
+func newHolderIndex(sources []*cluster.Source) holderIndex {
+	index := holderIndex{all: sources, byVolume: map[string][]*cluster.Source{}}
+	for _, s := range sources {
+		volume := cmp.Or(s.Volume, s.Path)
+		index.byVolume[volume] = append(index.byVolume[volume], s)
+	}
+	return index
+}
+
+// candidatesFor returns the sources that may hold the destination of d. A plain volume is held only under its own name.
+func (index holderIndex) candidatesFor(d data.RestoredSource) []*cluster.Source {
+	to := &d.Destination
+	isVolume := to.Kind == schema.DataVolume && to.Volume != "" && to.Path == "" && !d.IsDump()
+	if isVolume && to.ReplacedAnonymousVolume == nil && d.BackupRecord.Inside == nil {
+		return index.byVolume[to.Volume]
+	}
+	return index.all
 }
 
 // sourceHolding returns the source that holds the current data at the destination of d, and the value of -only that

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -124,6 +126,7 @@ func (p *Planner) AddImageAndFileSteps(r Restore) Restore {
 		p.warnOfSpaceShortage(r, first)
 	}
 	p.addStepsCreatingMissingMounts(r, nil, first)
+	firstRead := r.lazyFirstRead()
 	for i, d := range first {
 		// A proxy, for example, should not wait for a media library.
 		if r.Purpose == PurposeRecovery && d.BackupRecord.Bytes >= largeDataThresholdBytes {
@@ -132,7 +135,7 @@ func (p *Planner) AddImageAndFileSteps(r Restore) Restore {
 		if d.IsDump() {
 			p.addRestoreDumpStep(r, d)
 		} else {
-			p.addRestoreVolumeStep(r, d)
+			p.addRestoreVolumeStep(r, d, firstRead())
 			p.addStepsCreatingMissingMounts(r, &d, first[i+1:])
 		}
 	}
@@ -141,12 +144,19 @@ func (p *Planner) AddImageAndFileSteps(r Restore) Restore {
 	return r
 }
 
+// lazyFirstRead returns the FirstRead of the restored backup as a function, because a restore without sources may have no
+// backup. It searches the backup once.
+func (r Restore) lazyFirstRead() func() time.Time {
+	return sync.OnceValue(func() time.Time { return r.From.Backup.FirstRead() })
+}
+
 // restoreOntoJoiningHosts adds the steps that restore files onto hosts which accept no tasks yet, and that then create
 // those hosts' other mounts.
 func (p *Planner) restoreOntoJoiningHosts(r Restore) {
+	firstRead := r.lazyFirstRead()
 	for _, d := range r.fileSources() {
 		d.Destination.Quiesce = nil
-		p.addRestoreVolumeStep(r, d)
+		p.addRestoreVolumeStep(r, d, firstRead())
 	}
 	p.addStepsCreatingEmptyDirectories(r, func(e mountWithoutData) bool {
 		return slices.Contains(r.Target.JoiningNodes, e.node) && e.mayBeMissing()
@@ -306,24 +316,27 @@ func (p *Planner) perReplicaVolumes(r Restore, services []string) (list []docume
 	if r.Target == nil || r.From == nil {
 		return nil
 	}
-	b := r.From.Backup
+	b, isNamed := r.From.Backup, lists.Set(services)
+	replicated := lists.Filter(r.Target.Services, func(a state.Application) bool {
+		hasTemplate := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return state.IsTemplate(m.Source) })
+		return isNamed[a.Name] && a.Mode == state.ModeReplicated && (hasTemplate || a.Replicas != 1)
+	})
 	for _, held := range b.Data {
 		if p.Cluster.Durability.IsDisposableInBackup(held) || held.IsLeftBehind {
 			continue
 		}
 		d, isPlaced := p.Cluster.Locator.CurrentLocationOf(b, held)
 		isOfReplica := func(a state.Application) bool {
-			if a.Mode != state.ModeReplicated || !ServiceMountsSource(&a, d) {
+			if !ServiceMountsSource(&a, d) {
 				return false
 			}
 			isOfSlot := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
 				return state.IsTemplate(m.Source) && state.MountSourceMatches(m.Source, d.Volume)
 			})
-			hasOneEach := isOfSlot && !b.IsLeftOver(held) || !isOfSlot && a.Replicas != 1 && b.HoldsPerNode(held)
-			return slices.Contains(services, a.Name) && hasOneEach
+			return isOfSlot && !b.IsLeftOver(held) || !isOfSlot && a.Replicas != 1 && b.HoldsPerNode(held)
 		}
 		isOnNode := held.Kind == state.DataVolume && !held.Shared && !held.Missing
-		if isOnNode && isPlaced && slices.ContainsFunc(r.Target.Services, isOfReplica) {
+		if isOnNode && isPlaced && slices.ContainsFunc(replicated, isOfReplica) {
 			list = lists.AppendIfAbsent(list, p.VolumeLocationsAfterPlan(r, held, d)...)
 		}
 	}

@@ -90,6 +90,7 @@ func (p *DestinationResolver) resolveSources(
 ) ([]RestoredSource, *cluster.Unmet) {
 	var list []RestoredSource
 	var refusals []sourceRefusal
+	idByDestination := map[destination]string{}
 	for _, held := range c.Backup.Data {
 		isStoredImage := held.Kind == state.DataImage && !held.Missing
 		if !wanted(held.ID()) || p.SkipsSourceAlthoughWanted(c.Backup, held, wanted) || p.IsEmptyAnonymousVolume(held) {
@@ -101,7 +102,7 @@ func (p *DestinationResolver) resolveSources(
 			}
 			continue
 		}
-		if d, refusal := p.resolveSourceDestination(c.Backup, held, list); refusal != nil {
+		if d, refusal := p.resolveSourceDestination(c.Backup, held, idByDestination); refusal != nil {
 			// Docker creates a missing volume, but not a missing directory.
 			mayStartEmpty := held.Kind == state.DataVolume && !held.Mounted && p.Cluster.Durability.IsDisposableInBackup(held)
 			if !mayStartEmpty || state.AnyPatternMatchesID(p.In.Only, held.ID()) {
@@ -125,6 +126,7 @@ func (p *DestinationResolver) resolveSources(
 			})
 		} else {
 			list = append(list, d)
+			idByDestination[d.destination()] = cmp.Or(idByDestination[d.destination()], held.ID())
 		}
 	}
 	// A directory comes before the sources inside it. Otherwise it would look as if it already had data.
@@ -312,10 +314,10 @@ func (p *DestinationResolver) mergeRefusals(b *state.Backup, list []sourceRefusa
 	}
 }
 
-// resolveSourceDestination returns the source held with its destination, or the reason why it can't be restored. others are the
-// sources that have been accepted so far.
+// resolveSourceDestination returns the source held with its destination, or the reason why it can't be restored. idByDestination
+// has the sources that have been accepted so far.
 func (p *DestinationResolver) resolveSourceDestination(
-	b *state.Backup, held state.BackupData, others []RestoredSource,
+	b *state.Backup, held state.BackupData, idByDestination map[destination]string,
 ) (RestoredSource, *sourceRefusal) {
 	id := held.ID()
 	refuse := func(code, node, remedy, format string, args ...any) (RestoredSource, *sourceRefusal) {
@@ -376,9 +378,9 @@ func (p *DestinationResolver) resolveSourceDestination(
 	if d.IsDump() {
 		return d, nil
 	}
-	if i := slices.IndexFunc(others, d.hasSameDestination); i >= 0 {
+	if other, isTaken := idByDestination[d.destination()]; isTaken {
 		return refuse(diag.DataUnfit, cfg.Node, "Declare a different node for each of them.",
-			"%s and %s would both be restored to the same volume or path on %s", others[i].BackupRecord.ID(), id, cfg.Node)
+			"%s and %s would both be restored to the same volume or path on %s", other, id, cfg.Node)
 	}
 	if repository := p.repositoryPathInsideDestination(d); repository != "" {
 		return refuse(diag.DataUnfit, cfg.Node, "Get its files with requeen backup files.",
@@ -400,8 +402,14 @@ func (p *DestinationResolver) resolveSourceDestination(
 	return d, nil
 }
 
-func (d RestoredSource) hasSameDestination(o RestoredSource) bool {
-	return d.Node == o.Node && d.Destination.Volume == o.Destination.Volume && d.Destination.Path == o.Destination.Path
+// destination identifies a volume or a path on a node.
+type destination struct {
+	node         *cluster.Node
+	volume, path string
+}
+
+func (d RestoredSource) destination() destination {
+	return destination{d.Node, d.Destination.Volume, d.Destination.Path}
 }
 
 // needsSpaceInDataRoot reports whether restoring d needs free space for a full copy under Docker's data root. It is
@@ -430,8 +438,8 @@ func (d RestoredSource) fetchesOnlyChangedFiles() bool {
 // node.
 func (d RestoredSource) nodeBytesNeededWithOthers(others []RestoredSource) int64 {
 	sum := d.BackupRecord.SizeOnDisk() + cluster.ExtraRoom
-	for _, o := range others {
-		if o.Node == d.Node && o.needsSpaceInDataRoot() {
+	for i := range others {
+		if o := &others[i]; o.Node == d.Node && o.needsSpaceInDataRoot() {
 			sum += o.BackupRecord.SizeOnDisk()
 		}
 	}

@@ -142,7 +142,11 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 			planner.WarnOfNewerWAL(database, restoredAt, p.databasesWithWAL(r))
 		}
 	}
-	if until, users := replayedUntil(replays), p.usersOfOtherFiles(r, d, replays); !until.IsZero() && len(users) > 0 {
+	until := replayedUntil(replays)
+	if until.IsZero() {
+		return
+	}
+	if users := p.usersOfOtherFiles(r, d, replays); len(users) > 0 {
 		p.AddHazard(diag.OtherDataOlder, step, d.Destination.Node,
 			"The data of %s in %s is restored as of %s, and is %s older than the database %s",
 			words.Some(users), held.ID(), words.Time(b.FirstRead()), words.Span(until.Sub(b.FirstRead())), replays[0].Database)

@@ -42,9 +42,13 @@ func (p *Planner) containersStoppedByInterruptedRun(r Restore) (ids []string) {
 	return ids
 }
 
-// addRestoreVolumeStep adds the step that restores the volume or directory d, and its hazards.
-func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
+// addRestoreVolumeStep adds the step that restores the volume or directory d, and its hazards. firstRead is
+// the FirstRead of the restored backup.
+func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource, firstRead time.Time) {
 	b := backupActuallyStoringSource(r.From.Backup, d.BackupRecord)
+	if b != r.From.Backup {
+		firstRead = b.FirstRead()
+	}
 	where := fmt.Sprintf("volume %q", d.Destination.Volume)
 	if d.Destination.Kind == schema.DataDirectory {
 		where = d.Destination.Path
@@ -84,7 +88,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	if text := p.describeReplays(b, d.BackupRecord, replays); text != "" {
 		what, notice = what+"."+strings.TrimSuffix(text, "."), strings.TrimSpace(notice+text)
 	}
-	asOf := cmp.Or(replayedUntil(replays), b.FirstRead())
+	asOf := cmp.Or(replayedUntil(replays), firstRead)
 	links := FindRetargetedSymlinks(r.From.Backup, d.BackupRecord, &d.Destination, d.Node, r.ReplacesExistingData)
 	where += d.describeSymlinkTarget(links)
 	moved := ""
@@ -117,7 +121,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	}
 	id := p.AddRestoreStep(d.Node, document.RestoreVolume, risk, restoreDataTimeout, payload,
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
-		where, d.Destination.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.BackupRecord.Bytes),
+		where, d.Destination.Node, b.ID, words.Span(p.In.Now.Sub(firstRead)), words.DecimalSize(d.BackupRecord.Bytes),
 		words.Count(int(d.BackupRecord.Files), "file", "files"), moved, what)
 	p.Plan.Steps[id-1].Repository = p.Places.LendingBackupByID(r.From, d.BackupRecord.Earlier).Repository
 	p.Plan.Steps[id-1].Origin, p.Plan.Steps[id-1].Notice = &origin, notice

@@ -238,22 +238,21 @@ func (p *DestinationResolver) servicesUsingDestination(d RestoredSource) (names 
 		}
 	}
 	isShared := d.BackupRecord.Shared || state.ObservedShareServer(storage, d.Destination.Path) != ""
+	// The spec may only name a volume that binds a directory, so the containers' mounts are checked too.
+	hasBoundVolume := map[string]bool{}
+	for _, c := range state.ObservedContainers(storage) {
+		if c.Running && anyMountUses(lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Device != "" }), &d.Destination) {
+			hasBoundVolume[c.Service] = true
+		}
+	}
 	for i := range p.Cluster.Observed.Swarm.Applications {
 		a := &p.Cluster.Observed.Swarm.Applications[i]
-		isHere := func(t state.PlannedTask) bool { return t.NodeID == "" || d.Node.Host.IsNode(t.NodeID) }
-		mayBeHere := isShared || len(a.Tasks) == 0 || slices.ContainsFunc(a.Tasks, isHere) || p.HasNoRunningTask(a)
-		// The spec may only name a volume that binds a directory, so the containers' mounts are checked too.
-		hasBoundVolume := slices.ContainsFunc(state.ObservedContainers(storage), func(c state.LocalContainer) bool {
-			if c.Service != a.Name || !c.Running {
-				return false
-			}
-			return anyMountUses(lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Device != "" }), &d.Destination)
-		})
-		isUser := ServiceMountsSource(a, &d.Destination) || device != "" && a.UsesPath(device) || hasBoundVolume
-		if !isUser || !mayBeHere {
+		if isUser := ServiceMountsSource(a, &d.Destination) || device != "" && a.UsesPath(device) || hasBoundVolume[a.Name]; !isUser {
 			continue
 		}
-		if !a.IsJob() && !a.HasEnded() {
+		isHere := func(t state.PlannedTask) bool { return t.NodeID == "" || d.Node.Host.IsNode(t.NodeID) }
+		mayBeHere := isShared || len(a.Tasks) == 0 || slices.ContainsFunc(a.Tasks, isHere) || p.HasNoRunningTask(a)
+		if mayBeHere && !a.IsJob() && !a.HasEnded() {
 			names = append(names, a.Name)
 		}
 	}

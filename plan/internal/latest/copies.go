@@ -142,7 +142,7 @@ func (p *Finder) isDamagedEverywhere(b *state.Backup, d state.BackupData) bool {
 func (p *Finder) replaceDamagedImage(b *state.Backup, d state.BackupData) {
 	q := restorepoint.Of(restorepoint.ByID(d.ID()), restorepoint.Recovery).OnlyFit()
 	intact := p.Choose(q.In(func(o *state.Backup) bool { return o.Holds(d.ID()) && *o.Source(d.ID()).Image == *d.Image }))
-	b.Data = slices.DeleteFunc(b.Data, func(o state.BackupData) bool { return o.ID() == d.ID() })
+	b.Data = lists.Filter(b.Data, func(o state.BackupData) bool { return o.ID() != d.ID() })
 	if intact.Backup != nil {
 		borrowed := BorrowSource(b, intact.Backup, *intact.Copy)
 		b.Data = append(b.Data, borrowed)

@@ -84,7 +84,11 @@ func (p *comparisonPlanner) planComparisonOfRequested(r data.Restore, objects []
 			})
 		return isMade || p.FlagsSelectApplication(p.Cluster.Workloads.ApplicationOf(name))
 	})
+	isRestored := lists.Set(lists.Map(r.Sources, func(d data.RestoredSource) string { return d.BackupRecord.ID() }))
 	for _, held := range r.From.Backup.Data {
+		if isRestored[held.ID()] {
+			continue
+		}
 		place, _ := p.Cluster.Locator.CurrentLocationOf(r.From.Backup, held)
 		if homes := nodesSourceMovedTo(p.Cluster, r.From.Backup, held); len(homes) == 1 {
 			place.Node = homes[0].Declared.Name
@@ -122,13 +126,12 @@ func (p *comparisonPlanner) unrestoredMounts(
 	mayHaveFiles := !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
 	hasData := !held.Missing && mayHaveFiles && !held.MayShrink
 	isInUse := !held.Unused && !held.IsLeftBehind
-	isRestored := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return d.BackupRecord.ID() == held.ID() })
 	switch {
 	case n == nil || n.Host.Storage == nil:
 		return nil
 	case !hasData || !isInUse:
 		return nil
-	case isRestored, held.Inside != nil, state.AnyPatternMatchesID(p.In.Exclude, held.ID()):
+	case held.Inside != nil, state.AnyPatternMatchesID(p.In.Exclude, held.ID()):
 		return nil
 	}
 	isMounted := data.ServiceMountsSource(&state.Application{Mounts: mounts}, place)

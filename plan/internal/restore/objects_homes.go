@@ -374,11 +374,15 @@ func (b objectData) updateKeepsRunningTasks(o objectMade) bool {
 // nodesSourceMovedTo returns the nodes to which a source has moved since backup b was made, and that may still have it.
 func nodesSourceMovedTo(c *cluster.Cluster, b *state.Backup, held state.BackupData) []*cluster.Node {
 	place, _ := c.Locator.CurrentLocationOf(b, held)
-	if !place.IsDiscovered || held.Shared || b.HoldsPerNode(held) {
+	if !place.IsDiscovered || held.Shared {
 		return nil
 	}
-	return lists.Filter(lists.Map(c.Homes.NodeNamesWithCurrentData(b, held, place), c.Membership.Node),
+	nodes := lists.Filter(lists.Map(c.Homes.NodeNamesWithCurrentData(b, held, place), c.Membership.Node),
 		func(n *cluster.Node) bool {
 			return n != nil && n.Declared.Name != place.Node && n.PresenceOf(place, held) != state.Absent
 		})
+	if len(nodes) > 0 && b.HoldsPerNode(held) {
+		return nil
+	}
+	return nodes
 }
