@@ -18,6 +18,9 @@ import (
 var growthRows = flag.String("growth", "",
 	"make TestGrowth measure at full size: a pattern of its rows, such as ^volumes/plan$, or . for all")
 
+var onlySize = flag.String("size", "",
+	"make TestGrowth only run its commands, at a size such as {4 4 8 3 10}: nodes, services, volumes, backups and batches")
+
 // dimension is one way in which a cluster grows.
 type dimension struct {
 	name string
@@ -105,6 +108,13 @@ func TestGrowth(t *testing.T) {
 			}
 		})
 		return costs
+	}
+	if *onlySize != "" {
+		var s size
+		_, err := fmt.Sscanf(*onlySize, "{%d %d %d %d %d}", &s.nodes, &s.services, &s.volumes, &s.backups, &s.batches)
+		must(t, err)
+		costsAt(t, s)
+		return
 	}
 	small := costsAt(t, size{nodes: 4, services: 4, volumes: 8, backups: 3, batches: 10})
 	for name, sizes := range map[string][2]size{

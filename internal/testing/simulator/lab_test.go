@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/testing/simulator"
 )
 
-var updatesOutcomes = flag.Bool("update", false, "write the outcomes of the scripts in testdata/lab")
+var updatesFiles = flag.Bool("update", false, "write the outcomes of the scripts in testdata/lab, or testdata/superlinear.txt")
 
 // TestLabOutcomes compares the outcomes in memory with the files that the lab's TestMonth checks on real engines.
 // After -update has changed a file, run its script there.
@@ -25,7 +25,7 @@ func TestLabOutcomes(t *testing.T) {
 				t.Fatalf("%s\n%v", run.Log.String(), err)
 			}
 			file, got := "testdata/lab/"+s.name+".golden", strings.Join(run.Outcomes, "\n")+"\n"
-			if *updatesOutcomes {
+			if *updatesFiles {
 				must(t, os.WriteFile(file, []byte(got), 0o600))
 			}
 			want, err := os.ReadFile(file)
