@@ -53,10 +53,14 @@ func (h copyHistory) baselineCopies(d *state.BackupData) (list []pastCopy) {
 		}
 	}
 	counted := copiesWithLastCounts(d, current)
-	list = lists.Filter(current, func(c pastCopy) bool {
+	for i, c := range current {
 		isRecent := !d.TakenAt.IsZero() && d.TakenAt.Sub(c.backup.TakenAt) <= lossComparisonWindow
-		return c == current[0] || isRecent || slices.Contains(counted, c)
-	})
+		if i == 0 || isRecent {
+			list = append(list, c)
+		} else if slices.Contains(counted, c) {
+			list = append(list, c.withoutCountsRenewedIn(current[0]))
+		}
+	}
 	slices.SortStableFunc(list[min(1, len(list)):], func(a, b pastCopy) int {
 		sizeA, sizeB := comparableSizes(a.BackupData, b.BackupData)
 		return cmp.Or(
@@ -64,10 +68,7 @@ func (h copyHistory) baselineCopies(d *state.BackupData) (list []pastCopy) {
 			cmp.Compare(sizeB.Bytes, sizeA.Bytes),
 			cmp.Compare(sizeB.Old, sizeA.Old))
 	})
-	if len(current) > 0 && len(current[0].EarlierContents) > 0 && len(d.Contents) > 0 {
-		list = append(list, firstCopyRepeatingCounts(current))
-	}
-	return list
+	return append(list, repeatedCountsBaseline(d, current)...)
 }
 
 func totalRows(d *state.BackupData) (sum int64) {
@@ -90,7 +91,7 @@ func (h copyHistory) markSuspectIfDataLost(d *state.BackupData) {
 		if reported.LostSince == "" || c.backup.ID != reported.LostSince {
 			continue
 		}
-		if h.markLossSince(d, c.withEarlierCounts(), reported) || !hasUnacceptedLoss(c, d) {
+		if h.markLossSince(d, h.withCountsUnderAlarm(d, c), reported) || !hasUnacceptedLoss(c, d) {
 			return
 		}
 		reported = c.BackupData

@@ -1,6 +1,8 @@
 package verdict
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -54,23 +56,56 @@ func restoredBackup(from string, earlier []state.Backup) state.Backup {
 // last copy, or "". Restoring a server's files also takes its dump back, and the other way round.
 func (h copyHistory) restoreOfSameDatabase(d *state.BackupData, earlier []state.Backup) string {
 	all := h.allCopiesBySourceID[d.ID()]
-	if len(all) == 0 || len(d.ServerNames()) == 0 {
+	if len(all) == 0 || len(d.ServerNames()) == 0 || d.Dump == nil && h.hasDataBeyondDump(d) {
 		return ""
 	}
 	for _, id := range (&state.Backup{Data: h.newCopies}).SourcesOfSameDatabase(d) {
 		if id == d.ID() {
 			continue
 		}
-		if from := lists.Find(h.newCopies, func(o state.BackupData) bool { return o.ID() == id }).RestoredFrom; from != "" {
-			return from
-		}
+		from := lists.Find(h.newCopies, func(o state.BackupData) bool { return o.ID() == id }).RestoredFrom
 		for _, c := range h.allCopiesBySourceID[id] {
-			if c.backup.TakenAt.After(all[0].backup.TakenAt) && isFirstAfterRestore(*c.BackupData) {
-				return lists.Find(earlier, func(b state.Backup) bool { return b.TakenAt.Equal(c.RestoredAsOf) }).ID
+			if from == "" && c.backup.TakenAt.After(all[0].backup.TakenAt) && isFirstAfterRestore(*c.BackupData) {
+				from = lists.Find(earlier, func(b state.Backup) bool { return b.TakenAt.Equal(c.RestoredAsOf) }).ID
 			}
+		}
+		if from != "" && !h.mayHaveCopySinceRestore(d, id, restoredBackup(from, earlier)) {
+			return from
 		}
 	}
 	return ""
+}
+
+// mayHaveCopySinceRestore reports whether d's source has a good copy with a running server that is newer than the last
+// copy of the source other from before its restore. A restore stays pending for as long as other's copies fail, and
+// must not hide d's losses meanwhile.
+func (h copyHistory) mayHaveCopySinceRestore(d *state.BackupData, other string, restored state.Backup) bool {
+	before := lists.Find(h.allCopiesBySourceID[other], func(c pastCopy) bool {
+		return !c.RestoredAsOf.Equal(restored.TakenAt)
+	})
+	return before.backup == nil || slices.ContainsFunc(h.goodCopiesBySourceID[d.ID()], func(c pastCopy) bool {
+		return len(c.ServerNames()) > 0 && c.backup.TakenAt.After(before.backup.TakenAt)
+	})
+}
+
+// hasDataBeyondDump reports whether the source of the file copy d has data that the restore of one dump does not
+// take back: another database, which may be stopped, or files whose loss was reported.
+func (h copyHistory) hasDataBeyondDump(d *state.BackupData) bool {
+	last := h.allCopiesBySourceID[d.ID()][0].BackupData
+	if h.unacceptedSuspectBySourceID[d.ID()] != nil && last.ShrunkFrom > 0 {
+		return true
+	}
+	good := h.lastGoodCopy(d.ID(), func(*state.BackupData) bool { return true })
+	databases := map[[2]string]bool{} // by kind and name
+	for _, c := range []*state.BackupData{d, last, cmp.Or(good, last)} {
+		for _, db := range c.Databases {
+			databases[[2]string{db.Kind, db.Name}] = true
+		}
+		for _, counts := range slices.Concat(c.Contents, c.EarlierContents) {
+			databases[[2]string{counts.Kind, counts.Name}] = true
+		}
+	}
+	return len(databases) > 1 || len(d.Instances) > 1
 }
 
 // backupsWithPostRestoreCopies returns the quick backups and other blocks' backups, each reduced to the copies that

@@ -30,7 +30,7 @@ func (h copyHistory) recordEarlierCounts(d *state.BackupData, restored pastCopy)
 	}
 	known := previous.withEarlierCounts()
 	for _, was := range known.Contents {
-		if laterCountsOf(was, known.BackupData, d) != nil {
+		if laterCountsOf(was, known.BackupData, d) != nil || hasLeftSource(was, d) {
 			continue
 		}
 		if d.IsAccepted && mayHaveReplayedWAL(known.BackupData, was) {
@@ -38,6 +38,19 @@ func (h copyHistory) recordEarlierCounts(d *state.BackupData, restored pastCopy)
 		}
 		d.EarlierContents = append(d.EarlierContents, was.Public())
 	}
+}
+
+// hasLeftSource reports whether copy d shows that the files of a database that it has not counted are gone, because
+// each of its data directories of that kind belongs to a server that it has counted.
+func hasLeftSource(was state.Contents, d *state.BackupData) bool {
+	instances := lists.Filter(d.Instances, func(i state.Instance) bool { return i.Kind == was.Kind })
+	counted := lists.Count(instances, func(i state.Instance) bool {
+		return slices.ContainsFunc(d.Databases, func(db state.Database) bool {
+			isCounted := slices.ContainsFunc(d.Contents, func(c state.Contents) bool { return c.Name == db.Name })
+			return db.Directory == i.Directory && isCounted
+		})
+	})
+	return len(instances) > 0 && counted == len(instances)
 }
 
 // mayHaveReplayedWAL reports whether the restore of a copy can have taken one of its databases to a later time.
@@ -78,18 +91,59 @@ func (c pastCopy) withEarlierCounts() pastCopy {
 	return pastCopy{&counted, c.backup}
 }
 
-// firstCopyRepeatingCounts returns the oldest of the copies that repeat the same counts as the newest one, with those
-// counts as its own. It is the most likely of them to have the rows. newestFirst must not be empty.
-func firstCopyRepeatingCounts(newestFirst []pastCopy) pastCopy {
+// withCountsUnderAlarm is like withEarlierCounts for the copy c that an alarm names. It leaves out a database that
+// neither the new copy d nor a copy with a loss since c has counted, because the alarm is not about that database.
+func (h copyHistory) withCountsUnderAlarm(d *state.BackupData, c pastCopy) pastCopy {
+	since := lists.Filter(h.allCopiesBySourceID[d.ID()], func(o pastCopy) bool {
+		return o.HasLostRows() && o.backup.TakenAt.After(c.backup.TakenAt)
+	})
+	repeated := lists.Filter(c.EarlierContents, func(was state.Contents) bool {
+		return laterCountsOf(was, c.BackupData, d) != nil || slices.ContainsFunc(since, func(o pastCopy) bool {
+			return laterCountsOf(was, c.BackupData, o.withEarlierCounts().BackupData) != nil
+		})
+	})
+	return c.withCounts(slices.Concat(c.Contents, repeated))
+}
+
+// withCounts returns the copy with only the given counts to compare. The others stay in EarlierContents, because
+// laterCountsOf needs the names of their databases.
+func (c pastCopy) withCounts(counts []state.Contents) pastCopy {
+	narrowed := *c.BackupData
+	narrowed.Contents, narrowed.EarlierContents = counts, slices.Concat(c.Contents, c.EarlierContents)
+	return pastCopy{&narrowed, c.backup}
+}
+
+// withoutCountsRenewedIn returns the copy without the counts of the databases that a later copy has counted in full.
+func (c pastCopy) withoutCountsRenewedIn(later pastCopy) pastCopy {
+	return c.withCounts(lists.Filter(c.Contents, func(was state.Contents) bool {
+		now := laterCountsOf(was, c.BackupData, later.BackupData)
+		return now == nil || slices.ContainsFunc(now.List(), func(t state.Table) bool { return t.Unknown })
+	}))
+}
+
+// repeatedCountsBaseline returns the newest copy with only those of its repeated counts that the new copy d can be
+// compared with, or nothing if there are none. The result names the oldest backup that repeats the same counts, which
+// is the most likely to have the rows.
+func repeatedCountsBaseline(d *state.BackupData, newestFirst []pastCopy) []pastCopy {
+	if len(newestFirst) == 0 {
+		return nil
+	}
+	newest := newestFirst[0]
+	repeated := lists.Filter(newest.EarlierContents, func(was state.Contents) bool {
+		return laterCountsOf(was, newest.BackupData, d) != nil
+	})
+	if len(repeated) == 0 {
+		return nil
+	}
 	isSame := func(a, b state.Contents) bool { return a.Kind == b.Kind && a.Name == b.Name && a.Marks == b.Marks }
-	first := newestFirst[0]
+	first := newest
 	for _, c := range newestFirst {
 		if !slices.EqualFunc(c.EarlierContents, first.EarlierContents, isSame) {
 			break
 		}
 		first = c
 	}
-	return first.withEarlierCounts()
+	return []pastCopy{{newest.withCounts(repeated).BackupData, first.backup}}
 }
 
 // laterCountsOf returns the counts in a later copy of the database that has the counts was in an earlier copy, or nil

@@ -23,9 +23,11 @@ type countedHistory struct {
 //	!, +     the copy must be suspect; it must have a new message
 //	<N       it must name backup N as the last before its loss
 //	FROM=N   it is the first after the restore of backup N
+//	REGULAR  the backup is a regular one despite FROM=N
 //	WAL      its server's WAL is stored
 //	DUMP     it is a dump
 //	MISSING  it could not be read
+//	RENAMED  its server has another name
 //	ALONE    retention then deletes all other backups
 //	| WORDS  the tables of a second server in the source
 func (h *countedHistory) backUp(text string) {
@@ -36,7 +38,7 @@ func (h *countedHistory) backUp(text string) {
 	texts := strings.Split(text, " & ")
 	copies := lists.Map(texts, func(text string) state.BackupData { return copyAt(b.TakenAt, text) })
 	copies = MarkSuspectCopies(copies, "state", h.backups, func(string) bool { return strings.Contains(text, "ACCEPT") })
-	if strings.Contains(text, "FROM=") {
+	if strings.Contains(text, "FROM=") && !strings.Contains(text, "REGULAR") {
 		b.Kind = state.KindQuick
 	} else {
 		b.Changes = DataChangesForManifest(copies, "state", h.backups, b.TakenAt)
@@ -61,7 +63,8 @@ func copyAt(at time.Time, text string) state.BackupData {
 	text, _, _ = strings.Cut(strings.TrimLeft(text, "!+"), "<")
 	text, second, hasSecond := strings.Cut(text, "|")
 	isOwnWord := func(word string) bool {
-		return slices.Contains([]string{"WAL", "DUMP", "MISSING", "ALONE"}, word) || strings.HasPrefix(word, "FROM=")
+		own := []string{"REGULAR", "WAL", "DUMP", "MISSING", "RENAMED", "ALONE"}
+		return slices.Contains(own, word) || strings.HasPrefix(word, "FROM=")
 	}
 	d := describedCopy(strings.Join(slices.DeleteFunc(strings.Fields(text), isOwnWord), " "))
 	for word := range strings.FieldsSeq(text) {
@@ -74,12 +77,17 @@ func copyAt(at time.Time, text string) state.BackupData {
 			d.Kind, d.Databases, d.Dump = state.DataDatabase, nil, &state.Dump{Service: "db", Kind: state.PostgreSQL}
 		case "MISSING":
 			d.Missing = true
+		case "RENAMED":
+			d.Databases[0].Name, d.Contents[0].Name = "renamed", "renamed"
 		}
 	}
 	if hasSecond {
 		other := describedCopy(second)
 		other.Databases[0].Name, other.Databases[0].Directory, other.Contents[0].Name = "other", "other", "other"
 		d.Databases, d.Contents = append(d.Databases, other.Databases...), append(d.Contents, other.Contents...)
+		if other.Instances != nil {
+			d.Instances = append(d.Instances, state.Instance{Kind: state.PostgreSQL, Directory: "other", Mark: "two"})
+		}
 	}
 	d.TakenAt = at
 	return d
@@ -123,6 +131,45 @@ func TestFewerRowsOnPurposeRaiseNoAlarm(t *testing.T) {
 		"but not an emptied one":          "a=5000 & DUMP a=5000, FROM=0 DOWN & DUMP MISSING, !a=0 & !DUMP a=0",
 		"and only the first dump": "a=20 & DUMP a=20, FROM=0 a=20 & DUMP a=20, a=9000 & DUMP a=9000, " +
 			"!a=20 & !DUMP a=20",
+	} {
+		t.Run(name, func(t *testing.T) { makeBackups(t, backups) })
+	}
+}
+
+func TestARestoredDumpHidesNoOtherLoss(t *testing.T) {
+	const (
+		grown   = "a=5000 | b=20 & DUMP a=5000, a=5000 | b=9000 & DUMP a=5000, "
+		emptied = grown + "!a=5000 | b=0 & DUMP a=5000, "
+		failed  = " & FROM=0 REGULAR DUMP MISSING"
+		failing = "a=20 & DUMP a=20, a=30 & DUMP a=30, a=20" + failed + ", a=9000" + failed
+	)
+	for name, backups := range map[string]string{
+		"of another server":        emptied + "!a=5000 | b=0 & FROM=0 DUMP a=5000",
+		"that is stopped":          emptied + "!a=5000 & FROM=0 DUMP a=5000",
+		"and was in the last copy": emptied + "!a=5000 & DUMP a=5000, !a=5000 & FROM=0 DUMP a=5000",
+		"of files": "a=50 MIB=0 & DUMP a=50, a=50 & DUMP a=50, !DOWN MIB=0 & DUMP MISSING, " +
+			"!a=50 MIB=0 & FROM=0 DUMP a=50",
+		"while the dump fails":      failing + ", !a=0" + failed + ", !a=0" + failed,
+		"when it works again":       failing + ", !a=0 & FROM=0 REGULAR DUMP a=0",
+		"and the files were unread": failing + ", MISSING & FROM=0 REGULAR DUMP a=9000, !a=0 & !DUMP a=0",
+		"fewer rows are no loss":    "a=20 & DUMP a=20, a=9000 & DUMP a=9000, a=20" + failed + ", a=20" + failed,
+		"also after a stop":         "a=20 & DUMP a=20, a=9000 & DUMP a=9000, DOWN & DUMP MISSING, a=20 & FROM=0 DUMP a=20",
+	} {
+		t.Run(name, func(t *testing.T) { makeBackups(t, backups) })
+	}
+}
+
+func TestRepeatedCountsConcernOnlyTheirDatabase(t *testing.T) {
+	for name, backups := range map[string]string{
+		"the other's alarm ends": "a=5000 | b=9000, a=5000, a=5000, a=5000, !a=0, a=5000, a=5000",
+		"also after a stop":      "a=5000 | b=9000, a=5000, !a=0, !DOWN, !DOWN, a=5000",
+		"its own alarm lasts": "a=5000 | b=9000, +DOWN | b=2000, !a=0 | b=2000 <1, !DOWN | b=2000, !DOWN | b=2000, " +
+			"a=5000 | b=2000",
+		"the other shrinks slowly":    "a=5000 | b=9000, a=5000, a=3000, a=1800",
+		"it returns after retention":  "a=5000 | b=9000, a=5000 ALONE, a=3000, a=1800 | b=9000",
+		"it returns":                  "a=5000 | b=9000, a=5000, a=3000, a=1800 | b=9000",
+		"its files have left":         "FILES a=500 | FILES b=90000, FILES a=500, FILES RENAMED a=500",
+		"its files are still present": "FILES a=5000 | FILES b=9000, FILES DOWN ALONE | FILES b=9000, !FILES a=0 | FILES b=9000",
 	} {
 		t.Run(name, func(t *testing.T) { makeBackups(t, backups) })
 	}
