@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"os"
 	"testing"
 
 	"github.com/requeen/requeen/internal/repository"
@@ -36,4 +37,14 @@ func TestCopyLeavesOutTheWALBeforeItsBackup(t *testing.T) {
 	if err != nil || copied.Batches != 2 || copied.Until != minute(4) {
 		t.Errorf("got %+v: %v", copied, err)
 	}
+}
+
+func TestCatchUpLeavesOutABatchThatHasGoneSinceTheListing(t *testing.T) {
+	first, second := newRepository(t, "first", 4), newRepository(t, "second", 2)
+	places := listedPlaces(t.Context(), testDatabase, []*repository.Repository{first.Repository, second.Repository})
+	must(t, os.Remove(first.file(4, ".json")))
+	must(t, os.Remove(first.file(4, ".zst")))
+	places.catchUp(t.Context(), testDatabase)
+	must(t, places.failures())
+	expectReach(t, 3, second.Repository)
 }

@@ -3,6 +3,7 @@ package wal
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
@@ -87,8 +88,41 @@ func (places placeList) list(ctx context.Context, database string) {
 	})
 }
 
-// copyMissing gives each repository the batches that it has missed or that are damaged there, by their last listings.
+// catchUp calls copyMissing if the last listings show a need for it. Those listings can't tell what to copy, because
+// another run may have replaced or pruned a batch since.
+func (places placeList) catchUp(ctx context.Context, database string) {
+	if places.lackBatches() {
+		places.copyMissing(ctx, database)
+	}
+}
+
+// lackBatches reports whether the last listings show a batch that one repository needs from another.
+func (places placeList) lackBatches() bool {
+	for _, to := range places.usable() {
+		for _, from := range places.usable() {
+			isNeeded := func(stream repository.StoredStream) bool {
+				missing, damaged := to.neededBatches(stream.WALStream, to.stream(stream.ID).Batches)
+				return len(missing)+len(damaged) > 0
+			}
+			if from != to && slices.ContainsFunc(from.streams, isNeeded) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// stream returns the listed stream with an ID, or the zero value.
+func (to *place) stream(id string) repository.StoredStream {
+	return lists.Find(to.streams, func(s repository.StoredStream) bool { return s.ID == id })
+}
+
+// copyMissing gives each repository the batches that it has missed or that are damaged there, and lists the repositories afresh.
 func (places placeList) copyMissing(ctx context.Context, database string) {
+	if len(places.usable()) < 2 {
+		return
+	}
+	places.list(ctx, database)
 	for _, to := range places.usable() {
 		for _, from := range places.usable() {
 			if from != to && to.err == nil {
@@ -98,18 +132,10 @@ func (places placeList) copyMissing(ctx context.Context, database string) {
 	}
 }
 
-// copyNew is copyMissing after a run has stored batches.
-func (places placeList) copyNew(ctx context.Context, database string) {
-	if len(places.usable()) > 1 {
-		places.list(ctx, database)
-		places.copyMissing(ctx, database)
-	}
-}
-
 func (to *place) copyMissing(ctx context.Context, from *place, database string) (err error) {
 	hasCopied := false
 	for _, stream := range from.streams {
-		own := lists.Find(to.streams, func(s repository.StoredStream) bool { return s.ID == stream.ID })
+		own := to.stream(stream.ID)
 		missing, damaged := to.neededBatches(stream.WALStream, own.Batches)
 		var last state.WALBatch
 		for _, b := range missing {

@@ -65,7 +65,7 @@ func (places placeList) store(ctx context.Context, s Server) (stored ports.Store
 		return stored, err
 	}
 	wasSlotDropped := places.wasSlotDropped(status)
-	places.copyMissing(ctx, s.Name)
+	places.catchUp(ctx, s.Name)
 	for to := places.first(); to != nil; to = places.first() {
 		r := &run{server: s, status: status, to: to}
 		if to.err = r.store(ctx); r.hasServerFailed && r.result.IsNewStream {
@@ -74,7 +74,7 @@ func (places placeList) store(ctx context.Context, s Server) (stored ports.Store
 			to.err = r.store(ctx)
 		}
 		if to.err == nil {
-			places.copyNew(ctx, s.Name)
+			places.copyMissing(ctx, s.Name)
 			r.result.Uncopied, r.result.WasSlotDropped = places.failures(), wasSlotDropped
 			r.result.HasFoundDamage = slices.ContainsFunc(places, func(p *place) bool { return p.hasNewDamage })
 			return r.result, nil
