@@ -16,7 +16,7 @@ func unverifiedCorruptDatabases(d *state.BackupData, earlier []state.Backup) []s
 	if d.Consistency == state.DataQuiesced || d.Consistency == state.DataCommands {
 		return nil
 	}
-	previous := restoredBackup(d.RestoredFrom, earlier)
+	previous := restoredBackup(*d, earlier)
 	for _, b := range earlier {
 		if d.RestoredFrom == "" && b.Problem == nil && b.TakenAt.After(previous.TakenAt) && b.Holds(d.ID()) {
 			previous = b

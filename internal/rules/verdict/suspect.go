@@ -44,8 +44,7 @@ func MarkSuspectCopies(
 		if d.Kind == state.DataImage || d.Durability.IsDisposable() {
 			continue
 		}
-		restoredFrom := cmp.Or(d.RestoredFrom, h.restoreOfSameDatabase(d, earlier))
-		d.RestoredAsOf = restoredBackup(restoredFrom, earlier).TakenAt
+		d.RestoredAsOf = restoredBackup(*d, earlier).TakenAt
 		d.EarlierCorruption = unverifiedCorruptDatabases(d, earlier)
 		if d.Fork != nil {
 			d.Suspect = "is from a host that went back to a snapshot, or has a twin"
@@ -55,7 +54,7 @@ func MarkSuspectCopies(
 			d.Suspect, d.Replaces = "was dumped on "+d.AwayOn+", away from the home of its data", d.ID()
 			continue
 		}
-		if c := restoredCopy(d, restoredFrom, earlier); !d.IsOtherDirectory && continuesRestoredCopy(*d, c) {
+		if c := restoredCopy(d, earlier); !d.IsOtherDirectory && continuesRestoredCopy(*d, c) {
 			d.IsAccepted, d.AcceptedAt, restored[i] = true, d.TakenAt, c
 			markSuspectForCrashingServer(d, crashing)
 			continue

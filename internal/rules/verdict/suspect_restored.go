@@ -1,8 +1,6 @@
 package verdict
 
 import (
-	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -21,14 +19,14 @@ func continuesRestoredCopy(d state.BackupData, restored pastCopy) bool {
 	return !MarkSuspectCopies([]state.BackupData{d}, b.Backup, []state.Backup{b}, acceptAll)[0].IsSuspect()
 }
 
-// restoredCopy returns the copy of d's source in the backup that from names, as RevertedPart.From does. Its BackupData
-// is nil if no readable backup has that copy.
-func restoredCopy(d *state.BackupData, from string, earlier []state.Backup) pastCopy {
-	if from == "" {
+// restoredCopy returns the copy that was restored just before the new copy d was made. Its BackupData is nil if there
+// was no restore, or if no readable backup has that copy.
+func restoredCopy(d *state.BackupData, earlier []state.Backup) pastCopy {
+	if d.RestoredFrom == "" {
 		return pastCopy{}
 	}
-	_, node, isOtherCopy := strings.Cut(from, "@")
-	restored := restoredBackup(from, earlier)
+	_, node, isOtherCopy := strings.Cut(d.RestoredFrom, "@")
+	restored := restoredBackup(*d, earlier)
 	if held := restored.Source(d.ID() + "@" + node); isOtherCopy && held != nil {
 		asHome := *held
 		asHome.Name, asHome.IsLeftBehind = d.Name, false
@@ -43,69 +41,14 @@ func restoredCopy(d *state.BackupData, from string, earlier []state.Backup) past
 	return pastCopy{restored.Source(d.ID()), &restored}
 }
 
-// restoredBackup returns the backup that from names, as RevertedPart.From does, or the zero Backup if there is none.
-func restoredBackup(from string, earlier []state.Backup) state.Backup {
-	id, _, _ := strings.Cut(from, "@")
+// restoredBackup returns the backup that was restored just before the new copy d was made, or the zero Backup if there
+// is none.
+func restoredBackup(d state.BackupData, earlier []state.Backup) state.Backup {
+	id, _, _ := strings.Cut(d.RestoredFrom, "@")
 	if id == "" {
 		return state.Backup{}
 	}
 	return lists.Find(earlier, func(b state.Backup) bool { return b.ID == id })
-}
-
-// restoreOfSameDatabase returns the ID of the backup from which d's database was restored in its other form since d's
-// last copy, or "". Restoring a server's files also takes its dump back, and the other way round.
-func (h copyHistory) restoreOfSameDatabase(d *state.BackupData, earlier []state.Backup) string {
-	all := h.allCopiesBySourceID[d.ID()]
-	if len(all) == 0 || len(d.ServerNames()) == 0 || d.Dump == nil && h.hasDataBeyondDump(d) {
-		return ""
-	}
-	for _, id := range (&state.Backup{Data: h.newCopies}).SourcesOfSameDatabase(d) {
-		if id == d.ID() {
-			continue
-		}
-		from := lists.Find(h.newCopies, func(o state.BackupData) bool { return o.ID() == id }).RestoredFrom
-		for _, c := range h.allCopiesBySourceID[id] {
-			if from == "" && c.backup.TakenAt.After(all[0].backup.TakenAt) && isFirstAfterRestore(*c.BackupData) {
-				from = lists.Find(earlier, func(b state.Backup) bool { return b.TakenAt.Equal(c.RestoredAsOf) }).ID
-			}
-		}
-		if from != "" && !h.mayHaveCopySinceRestore(d, id, restoredBackup(from, earlier)) {
-			return from
-		}
-	}
-	return ""
-}
-
-// mayHaveCopySinceRestore reports whether d's source has a good copy with a running server that is newer than the last
-// copy of the source other from before its restore. A restore stays pending for as long as other's copies fail, and
-// must not hide d's losses meanwhile.
-func (h copyHistory) mayHaveCopySinceRestore(d *state.BackupData, other string, restored state.Backup) bool {
-	before := lists.Find(h.allCopiesBySourceID[other], func(c pastCopy) bool {
-		return !c.RestoredAsOf.Equal(restored.TakenAt)
-	})
-	return before.backup == nil || slices.ContainsFunc(h.goodCopiesBySourceID[d.ID()], func(c pastCopy) bool {
-		return len(c.ServerNames()) > 0 && c.backup.TakenAt.After(before.backup.TakenAt)
-	})
-}
-
-// hasDataBeyondDump reports whether the source of the file copy d has data that the restore of one dump does not
-// take back: another database, which may be stopped, or files whose loss was reported.
-func (h copyHistory) hasDataBeyondDump(d *state.BackupData) bool {
-	last := h.allCopiesBySourceID[d.ID()][0].BackupData
-	if h.unacceptedSuspectBySourceID[d.ID()] != nil && last.ShrunkFrom > 0 {
-		return true
-	}
-	good := h.lastGoodCopy(d.ID(), func(*state.BackupData) bool { return true })
-	databases := map[[2]string]bool{} // by kind and name
-	for _, c := range []*state.BackupData{d, last, cmp.Or(good, last)} {
-		for _, db := range c.Databases {
-			databases[[2]string{db.Kind, db.Name}] = true
-		}
-		for _, counts := range slices.Concat(c.Contents, c.EarlierContents) {
-			databases[[2]string{counts.Kind, counts.Name}] = true
-		}
-	}
-	return len(databases) > 1 || len(d.Instances) > 1
 }
 
 // backupsWithPostRestoreCopies returns the quick backups and other blocks' backups, each reduced to the copies that

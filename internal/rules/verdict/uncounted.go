@@ -92,14 +92,15 @@ func (c pastCopy) withEarlierCounts() pastCopy {
 }
 
 // withCountsUnderAlarm is like withEarlierCounts for the copy c that an alarm names. It leaves out a database that
-// neither the new copy d nor a copy with a loss since c has counted, because the alarm is not about that database.
+// the new copy d has not counted and that has lost no rows since c, because the alarm is not about that database.
 func (h copyHistory) withCountsUnderAlarm(d *state.BackupData, c pastCopy) pastCopy {
 	since := lists.Filter(h.allCopiesBySourceID[d.ID()], func(o pastCopy) bool {
 		return o.HasLostRows() && o.backup.TakenAt.After(c.backup.TakenAt)
 	})
 	repeated := lists.Filter(c.EarlierContents, func(was state.Contents) bool {
 		return laterCountsOf(was, c.BackupData, d) != nil || slices.ContainsFunc(since, func(o pastCopy) bool {
-			return laterCountsOf(was, c.BackupData, o.withEarlierCounts().BackupData) != nil
+			now := laterCountsOf(was, c.BackupData, o.withEarlierCounts().BackupData)
+			return now != nil && len(FindRowDrops(was, *now)) > 0
 		})
 	})
 	return c.withCounts(slices.Concat(c.Contents, repeated))

@@ -119,18 +119,13 @@ func TestBackupsWithoutCountsHideNoLoss(t *testing.T) {
 
 func TestFewerRowsOnPurposeRaiseNoAlarm(t *testing.T) {
 	for name, backups := range map[string]string{
-		"an older backup":                 "a=20, a=9000, FROM=0 DOWN, DOWN, a=20, a=21",
-		"an older backup without counts":  "DOWN, a=9000, FROM=0 DOWN, a=20",
-		"a time after an accepted loss":   "WAL a=5000 b=9000, !a=0 b=9000, ACCEPT a=0 b=9000, FROM=0 DOWN, a=0 b=9000",
-		"a time after a purge":            "WAL a=5000 b=9000, +a=900, FROM=0 DOWN, a=900",
-		"an accepted loss":                "a=5000, !a=0, !DOWN, ACCEPT DOWN, a=0",
-		"lost files are accepted":         "a=5000, !DOWN MIB=0, ACCEPT DOWN MIB=0, a=0 MIB=0",
-		"a new home":                      "a=5000, NEWHOME DOWN, DOWN, a=0",
-		"the dump of restored files":      "a=20 & DUMP a=20, a=9000 & DUMP a=9000, FROM=0 a=20 & DUMP a=20, a=20 & DUMP a=20",
-		"the dump after a stopped server": "a=20 & DUMP a=20, a=9000 & DUMP a=9000, FROM=0 DOWN & DUMP MISSING, a=20 & DUMP a=20",
-		"but not an emptied one":          "a=5000 & DUMP a=5000, FROM=0 DOWN & DUMP MISSING, !a=0 & !DUMP a=0",
-		"and only the first dump": "a=20 & DUMP a=20, FROM=0 a=20 & DUMP a=20, a=9000 & DUMP a=9000, " +
-			"!a=20 & !DUMP a=20",
+		"an older backup":                "a=20, a=9000, FROM=0 DOWN, DOWN, a=20, a=21",
+		"an older backup without counts": "DOWN, a=9000, FROM=0 DOWN, a=20",
+		"a time after an accepted loss":  "WAL a=5000 b=9000, !a=0 b=9000, ACCEPT a=0 b=9000, FROM=0 DOWN, a=0 b=9000",
+		"a time after a purge":           "WAL a=5000 b=9000, +a=900, FROM=0 DOWN, a=900",
+		"an accepted loss":               "a=5000, !a=0, !DOWN, ACCEPT DOWN, a=0",
+		"lost files are accepted":        "a=5000, !DOWN MIB=0, ACCEPT DOWN MIB=0, a=0 MIB=0",
+		"a new home":                     "a=5000, NEWHOME DOWN, DOWN, a=0",
 	} {
 		t.Run(name, func(t *testing.T) { makeBackups(t, backups) })
 	}
@@ -152,8 +147,10 @@ func TestARestoredDumpHidesNoOtherLoss(t *testing.T) {
 		"while the dump fails":      failing + ", !a=0" + failed + ", !a=0" + failed,
 		"when it works again":       failing + ", !a=0 & FROM=0 REGULAR DUMP a=0",
 		"and the files were unread": failing + ", MISSING & FROM=0 REGULAR DUMP a=9000, !a=0 & !DUMP a=0",
-		"fewer rows are no loss":    "a=20 & DUMP a=20, a=9000 & DUMP a=9000, a=20" + failed + ", a=20" + failed,
-		"also after a stop":         "a=20 & DUMP a=20, a=9000 & DUMP a=9000, DOWN & DUMP MISSING, a=20 & FROM=0 DUMP a=20",
+		"of files that had no counts": "PAUSED & DUMP a=5000, a=5000 & DUMP a=5000, FROM=0 DUMP a=5000, " +
+			"!a=0 & DUMP MISSING",
+		"after the dump has grown": "a=20 & DUMP a=20, a=5000 & DUMP a=5000, FROM=0 DUMP a=20, " +
+			"MISSING & DUMP a=9000, !a=0 & DUMP MISSING",
 	} {
 		t.Run(name, func(t *testing.T) { makeBackups(t, backups) })
 	}
@@ -161,8 +158,9 @@ func TestARestoredDumpHidesNoOtherLoss(t *testing.T) {
 
 func TestRepeatedCountsConcernOnlyTheirDatabase(t *testing.T) {
 	for name, backups := range map[string]string{
-		"the other's alarm ends": "a=5000 | b=9000, a=5000, a=5000, a=5000, !a=0, a=5000, a=5000",
-		"also after a stop":      "a=5000 | b=9000, a=5000, !a=0, !DOWN, !DOWN, a=5000",
+		"the other's alarm ends":  "a=5000 | b=9000, a=5000, a=5000, a=5000, !a=0, a=5000, a=5000",
+		"although it was counted": "a=5000 | b=9000, a=5000, !a=0 | b=9000, a=5000, a=5000",
+		"also after a stop":       "a=5000 | b=9000, a=5000, !a=0, !DOWN, !DOWN, a=5000",
 		"its own alarm lasts": "a=5000 | b=9000, +DOWN | b=2000, !a=0 | b=2000 <1, !DOWN | b=2000, !DOWN | b=2000, " +
 			"a=5000 | b=2000",
 		"the other shrinks slowly":    "a=5000 | b=9000, a=5000, a=3000, a=1800",
