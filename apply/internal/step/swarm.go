@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
@@ -206,8 +207,11 @@ func (t *Task) WrapActionError(ctx context.Context, what string, err error) erro
 	if t.DescribeHostAfterFailure != nil {
 		detail += " " + t.DescribeHostAfterFailure()
 	}
-	return runerr.OfStep(t.Step, d.Code, what+" failed"+onNodeSuffix(t.TargetDisplayName()), strings.TrimSpace(detail), remedy,
-		err)
+	failed, target := t.Step, t.TargetDisplayName()
+	if slices.Contains(t.Step.With, d.Node) { // The step acts on several nodes, and the error is from one of the others.
+		failed.Node, target = d.Node, d.Node
+	}
+	return runerr.OfStep(failed, d.Code, what+" failed"+onNodeSuffix(target), strings.TrimSpace(detail), remedy, err)
 }
 
 // errorWithoutNodeName returns an error's text without the leading node name, for a message that already names the
