@@ -115,7 +115,8 @@ func (loc *BackupDataLocator) nodeWithAllDataOf(b *state.Backup, nodeID string) 
 func (loc *BackupDataLocator) hasOtherCopyForNode(b *state.Backup, held state.BackupData, node string) bool {
 	isOtherCopy := func(at int) bool {
 		o := &b.Data[at]
-		if o.Kind != held.Kind || o.Name == held.Name || o.Missing || loc.homes.IsOldCopyInBackup(b, *o) {
+		isCopy := o.Kind == held.Kind && o.Name != held.Name
+		if !isCopy || o.Missing || loc.homes.IsOldCopyInBackup(b, *o) {
 			return false
 		}
 		return loc.membership.Successor(o.Node, o.NodeID) == loc.membership.Node(node)

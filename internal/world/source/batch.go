@@ -264,10 +264,11 @@ func (b *snapshotBatch) prepareAllItems(ctx context.Context) {
 	if b.imagesFitTenthOfFreeSpace(images) {
 		go save()
 	}
-	slices.SortStableFunc(others, func(x, y *batchItem) int {
-		return preparationRank(b.earlierBackups.LastCopy(x.req.Source.ID())) -
-			preparationRank(b.earlierBackups.LastCopy(y.req.Source.ID()))
-	})
+	rank := map[*batchItem]int{}
+	for _, it := range others {
+		rank[it] = preparationRank(b.earlierBackups.LastCopy(it.req.Source.ID()))
+	}
+	slices.SortStableFunc(others, func(x, y *batchItem) int { return rank[x] - rank[y] })
 	parallel.Each(others, maxConcurrentSources, add)
 	b.addNewImages(ctx, images, save())
 }

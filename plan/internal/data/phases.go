@@ -319,7 +319,8 @@ func (p *Planner) perReplicaVolumes(r Restore, services []string) (list []docume
 	b, isNamed := r.From.Backup, lists.Set(services)
 	replicated := lists.Filter(r.Target.Services, func(a state.Application) bool {
 		hasTemplate := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return state.IsTemplate(m.Source) })
-		return isNamed[a.Name] && a.Mode == state.ModeReplicated && (hasTemplate || a.Replicas != 1)
+		mayHaveVolumePerReplica := hasTemplate || a.Replicas != 1
+		return isNamed[a.Name] && a.Mode == state.ModeReplicated && mayHaveVolumePerReplica
 	})
 	for _, held := range b.Data {
 		if p.Cluster.Durability.IsDisposableInBackup(held) || held.IsLeftBehind {
@@ -333,7 +334,10 @@ func (p *Planner) perReplicaVolumes(r Restore, services []string) (list []docume
 			isOfSlot := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
 				return state.IsTemplate(m.Source) && state.MountSourceMatches(m.Source, d.Volume)
 			})
-			return isOfSlot && !b.IsLeftOver(held) || !isOfSlot && a.Replicas != 1 && b.HoldsPerNode(held)
+			if isOfSlot {
+				return !b.IsLeftOver(held)
+			}
+			return a.Replicas != 1 && b.HoldsPerNode(held)
 		}
 		isOnNode := held.Kind == state.DataVolume && !held.Shared && !held.Missing
 		if isOnNode && isPlaced && slices.ContainsFunc(replicated, isOfReplica) {
