@@ -2,6 +2,7 @@ package ports
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -171,3 +172,6 @@ type AnonymousVolume struct {
 	// Expires reports that a later call deletes the volume, after a week at the earliest.
 	Expires bool
 }
+
+// ErrNoVolume reports that the volume of a source does not exist.
+var ErrNoVolume = errors.New("the engine has no volume")

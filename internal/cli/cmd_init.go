@@ -152,18 +152,19 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	if made.Diagnostics.HasErrors() {
 		return made.Diagnostics
 	}
-	text, err := initText(made, schema.SourceOptions{Comments: made.Comments, Header: initHeader(in, f),
-		UnlockKeyVariable: initialize.UnlockKeyEnvName, NotifyVariable: f.notifyEnvName, HeartbeatVariable: f.heartbeatEnvName})
-	if err != nil {
-		return err
-	}
 	var used *status.Applications
 	if !in.ForRecovery {
 		st, err := a.observeUndeclaredNodes(ctx, in.Name, made.Config.Nodes, observe.Options{Storage: true, SizeTime: initSizeTime})
 		if err != nil {
 			return err
 		}
+		made.DeclareCachesDisposable(st)
 		used = status.SourcesBeforeFirstBackup(made.Config, st, a.Now())
+	}
+	text, err := initText(made, schema.SourceOptions{Comments: made.Comments, Header: initHeader(in, f),
+		UnlockKeyVariable: initialize.UnlockKeyEnvName, NotifyVariable: f.notifyEnvName, HeartbeatVariable: f.heartbeatEnvName})
+	if err != nil {
+		return err
 	}
 	if newKey != "" {
 		if err := writeNewKey(f.newIdentity, newKey); err != nil {

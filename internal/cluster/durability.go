@@ -29,8 +29,7 @@ func newDurabilityRules(cfg *schema.Config, st *state.State) *DurabilityRules {
 	return dur
 }
 
-// IsDisposable reports whether the source with an ID holds only data whose loss does not matter, such as logs or a
-// cache. See DurabilityRules.Of.
+// IsDisposable reports whether the source with an ID is declared as data whose loss does not matter.
 func (dur *DurabilityRules) IsDisposable(id string) bool { return dur.Of(id).IsDisposable() }
 
 // Of returns whether the loss of a volume or directory matters. The result is the same on all nodes, and needs no
@@ -102,18 +101,17 @@ func (dur *DurabilityRules) isNamedLikeDataStore(place *Source) bool {
 func (dur *DurabilityRules) enclosesDurableMount(dir string) bool {
 	return dir != "" && slices.ContainsFunc(dur.dataStores().mountedPaths, func(inner string) bool {
 		isBelow := len(inner) > len(dir) && state.IsPathWithin(inner, dir)
-		return isBelow && !dur.IsDisposable(state.DataDirectory+"."+state.DiscoveredSourceName(inner, ""))
+		if !isBelow {
+			return false
+		}
+		durability := dur.Of(state.DataDirectory + "." + state.DiscoveredSourceName(inner, ""))
+		return !durability.IsDisposable() && durability != state.LogOrCache
 	})
 }
 
-// IsDisposableInBackup reports whether a source in a backup is disposable. A directory that was durable at the time of the
-// backup stays so unless it is declared otherwise, because it may contain the data of services that can't be seen now.
+// IsDisposableInBackup reports whether a source in a backup is disposable now.
 func (dur *DurabilityRules) IsDisposableInBackup(held state.BackupData) bool {
-	now := dur.Of(held.ID())
-	if now == state.DeclaredDisposable {
-		return true
-	}
-	return now.IsDisposable() && (held.Durability.IsDisposable() || held.Kind == state.DataVolume)
+	return dur.IsDisposable(held.ID())
 }
 
 // HasOnlyDisposableVolumes reports whether a service mounts data, and all of it is in disposable volumes, so that the
@@ -127,7 +125,26 @@ func (dur *DurabilityRules) HasOnlyDisposableVolumes(a *state.Application) bool 
 	})
 }
 
-// UncoveredAnonymousVolumeIDs returns the IDs of the durable anonymous volumes that can't be backed up.
+// UncoveredAnonymousVolumes returns the durable anonymous volumes that can't be backed up.
+func (ss *Sources) UncoveredAnonymousVolumes() []applications.PerTaskVolume {
+	return lists.Filter(ss.Inventory().PerTaskAnonymousVolumes(), func(v applications.PerTaskVolume) bool {
+		return !ss.durability.IsDisposable(v.ID())
+	})
+}
+
+// UncoveredAnonymousVolumeIDs returns the IDs of UncoveredAnonymousVolumes.
 func (ss *Sources) UncoveredAnonymousVolumeIDs() []string {
-	return slices.DeleteFunc(ss.Inventory().PerTaskAnonymousVolumeIDs(), ss.durability.IsDisposable)
+	return lists.Map(ss.UncoveredAnonymousVolumes(), applications.PerTaskVolume.ID)
+}
+
+// LogAndCacheIDs returns the IDs, without nodes, of the data in use that look like logs or caches.
+func (ss *Sources) LogAndCacheIDs() []string {
+	ids := ss.UncoveredAnonymousVolumeIDs()
+	for _, s := range ss.Inventory().Sources {
+		if !s.IsIdle && !s.IsFile {
+			id, _, _ := strings.Cut(s.ID(), "@")
+			ids = append(ids, id)
+		}
+	}
+	return lists.SortedUnique(lists.Filter(ids, func(id string) bool { return ss.durability.Of(id) == state.LogOrCache }))
 }

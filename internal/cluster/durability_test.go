@@ -37,8 +37,12 @@ func TestDurability(t *testing.T) {
 			{Name: "photos", Mounts: []state.DataMount{{Type: state.MountBind, Source: "/mnt/cache/photos"}}}}}})
 
 	for _, id := range []string{"volume.shop_cache", "volume.shop_logs@w2", "directory./var/log/blog", "volume.web:/var/cache/nginx",
-		"volume.redis:/data", restored("redis", "/data"), restored("stopped", "/data"),
-		"volume.preview_db", "directory./srv/thumbnails/small", restored("blog", "/uploads")} {
+		"volume.redis:/data", restored("redis", "/data"), restored("stopped", "/data")} {
+		if got := c.Durability.Of(id); got != state.LogOrCache || c.Durability.IsDisposable(id) {
+			t.Errorf("%s is %q, want a durable log or cache", id, got)
+		}
+	}
+	for _, id := range []string{"volume.preview_db", "directory./srv/thumbnails/small", restored("blog", "/uploads")} {
 		if !c.Durability.IsDisposable(id) {
 			t.Errorf("%s is durable", id)
 		}
@@ -46,8 +50,8 @@ func TestDurability(t *testing.T) {
 	for _, id := range []string{"volume.catalog", "volume.blog", "volume.logs_grafana", "volume.redis_data", "volume.queue:/data",
 		"volume.pg_cache", "volume.kafka-logs", "volume.pg_wal_logs", "volume.broker_logs", "volume.stream_logs", "volume.older_logs",
 		"directory./mnt/cache", "volume.preview_keys", "volume.access_logs", "database.cache", "image.cache"} {
-		if c.Durability.IsDisposable(id) {
-			t.Errorf("%s is disposable", id)
+		if got := c.Durability.Of(id); got.IsDisposable() || got == state.LogOrCache {
+			t.Errorf("%s is %q", id, got)
 		}
 	}
 }

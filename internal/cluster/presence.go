@@ -49,6 +49,9 @@ func (loc *BackupDataLocator) CurrentLocationOf(b *state.Backup, held state.Back
 	isRedirected := loc.membership.successorNameByOldName != nil
 	isFoundReadable := found != nil && found.inventoryEntry.UnreadableReason == ""
 	former := loc.membership.Successor(held.Node, held.NodeID)
+	if isFoundReadable && found.inventoryEntry.IsIdle && former != nil {
+		isFoundReadable = false // no user has taken the data to that node
+	}
 	switch {
 	case misplaced != nil && !isRedirected:
 		node = misplaced.Declared.Name
@@ -154,7 +157,7 @@ func (loc *BackupDataLocator) NodesStillHolding(b *state.Backup, held state.Back
 	if n := loc.membership.Node(d.Node); n != nil && n.PresenceOf(d, held) == state.Present {
 		return []*Node{n}
 	}
-	if !d.IsDiscovered || d.Kind != schema.DataVolume || b.HoldsPerNode(held) {
+	if !d.IsDiscovered || d.Kind != schema.DataVolume || held.Unused || b.HoldsPerNode(held) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(loc.membership.Nodes), func(n *Node) bool {

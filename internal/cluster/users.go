@@ -153,8 +153,11 @@ func (w *Workloads) CrashingWorkloadsUsing(d *Source) []string {
 	}))
 }
 
-// HasOnlyRemovedContainers reports whether a discovered source is backed up only for containers that no longer exist.
-func (w *Workloads) HasOnlyRemovedContainers(d *Source) bool {
+// IsUnused reports whether a discovered source is an idle volume, or is backed up only for containers that no longer exist.
+func (w *Workloads) IsUnused(d *Source) bool {
+	if d.inventoryEntry.IsIdle {
+		return !IsExcludedAndAwaited(w.Observed, d.ID())
+	}
 	n := w.membership.Node(d.Node)
 	if n == nil || n.Host.Storage == nil {
 		return false

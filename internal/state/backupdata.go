@@ -122,14 +122,14 @@ type BackupData struct {
 	RestoredFrom string `json:"-"`
 	// RestoredAsOf is the time of the backup that was restored. Only the first copy after a restore has it.
 	RestoredAsOf time.Time `json:"restored_as_of,omitzero"`
-	// Unused reports that the containers which mounted it no longer exist.
+	// Unused reports that no service or container mounts it.
 	Unused bool `json:"unused,omitempty"`
 	// Lasting measures its files without logs and caches. It is absent where they were not measured.
 	Lasting *Lasting `json:"lasting,omitempty"`
 	// MayShrink reports that the whole source is a log or a cache, by the rule, a pattern or a label.
 	MayShrink bool `json:"may_shrink,omitempty"`
-	// Durability is disposable or durable as declared, log-or-cache (disposable without a declaration), or store (durable
-	// despite its name). It is absent for all other data, which are durable.
+	// Durability is disposable or durable as declared, log-or-cache (durable, but it may shrink), or store (a data
+	// store with such a name). It is absent for all other data, which are durable.
 	Durability Durability `json:"durability,omitempty"`
 	// RabbitNodes is the largest number of RabbitMQ's folders NAME@HOSTNAME in one of its directories.
 	RabbitNodes int `json:"rabbit_nodes,omitempty"`
@@ -224,6 +224,9 @@ func (d BackupData) Location() string {
 	}
 	return cmp.Or(d.Volume, d.Path)
 }
+
+// IsIdleVolume reports whether the source is a named volume that nothing mounted.
+func (d BackupData) IsIdleVolume() bool { return d.Unused && d.Kind == DataVolume }
 
 // IsOnHostDisk reports whether the copy is of current, durable data that a snapshot of its host takes back.
 func (d BackupData) IsOnHostDisk() bool {

@@ -18,15 +18,14 @@ const (
 	DeclaredDurable Durability = "durable"
 	// DeclaredDisposable marks data that the user has declared as safe to lose.
 	DeclaredDisposable Durability = "disposable"
-	// LogOrCache marks data that count as disposable without a declaration, because they are logs or caches.
+	// LogOrCache marks data that look like logs or caches. They may shrink, and are durable in every other respect.
 	LogOrCache Durability = "log-or-cache"
-	// DurableStore marks data that look like a log or a cache, but are durable because they belong to a database or
-	// another data store.
+	// DurableStore marks data that look like a log or a cache, but belong to a database or another data store.
 	DurableStore Durability = "store"
 )
 
-// IsDisposable reports whether losing the data is harmless, by declaration or because they are logs or caches.
-func (d Durability) IsDisposable() bool { return d == DeclaredDisposable || d == LogOrCache }
+// IsDisposable reports whether losing the data is harmless. Only the user can declare that.
+func (d Durability) IsDisposable() bool { return d == DeclaredDisposable }
 
 // DeclareDisposableAdvice returns a sentence, without a full stop, that shows the configuration line which declares the given
 // sources as disposable. It returns "" if none of the IDs names a volume or a directory.

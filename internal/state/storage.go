@@ -47,9 +47,15 @@ type LocalVolume struct {
 	Excluded  bool   `json:"excluded,omitempty"`   // whether the volume has the label io.requeen.backup=false
 	Bytes     int64  `json:"bytes,omitempty"`      // the volume's size; 0 if it was not measured
 	MayShrink string `json:"may_shrink,omitempty"` // the value of the volume's label io.requeen.may_shrink
+	// IsEmpty reports that the volume was seen to have no entries. Only volumes that nothing mounts, and the anonymous
+	// ones of services with several tasks, are checked.
+	IsEmpty bool `json:"is_empty,omitempty"`
 	// CreatedAt is when the volume was created. Engines before Docker 24 report its last change instead.
 	CreatedAt time.Time `json:"created_at,omitzero"`
 }
+
+// IsPlain reports whether the volume's files are in its Mountpoint even while nothing mounts it.
+func (v *LocalVolume) IsPlain() bool { return v.Driver == "local" && v.Type == "" && v.Device == "" }
 
 // LocalContainer is a container on one host, either of a Swarm task or standalone.
 type LocalContainer struct {

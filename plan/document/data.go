@@ -90,8 +90,8 @@ type DataSource struct {
 	Exclude []string `json:"exclude,omitempty"` // patterns of the files that are left out
 	// MayShrink reports that the configuration or a label declares all of it as a log or a cache.
 	MayShrink bool `json:"may_shrink,omitempty"`
-	// Durability is disposable or durable as declared, log-or-cache (disposable without a declaration), or store (durable
-	// despite its name). It is absent for all other data, which are durable.
+	// Durability is disposable or durable as declared, log-or-cache (durable, but it may shrink), or store (a data
+	// store with such a name). It is absent for all other data, which are durable.
 	Durability state.Durability `json:"durability,omitempty"`
 	// MayShrinkFiles are the patterns of the files that are declared as logs or caches.
 	MayShrinkFiles []string `json:"may_shrink_files,omitempty"`
@@ -114,7 +114,7 @@ type DataSource struct {
 	// RestoredFrom is the ID of the older backup that was restored since the last one. The copy is compared with it.
 	// @NODE follows if that backup has the restored copy as NAME@NODE.
 	RestoredFrom string `json:"restored_from,omitempty"`
-	// Unused reports that the containers which mounted it no longer exist.
+	// Unused reports that no service or container mounts it.
 	Unused bool `json:"unused,omitempty"`
 
 	Incremental bool `json:"incremental,omitempty"` // restic stores it

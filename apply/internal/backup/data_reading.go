@@ -219,6 +219,9 @@ func (r *reading) ended(ctx context.Context, s document.DataSource, stored ports
 	case ctx.Err() != nil:
 		r.fail(ctx.Err())
 		return err
+	case s.Unused && errors.Is(err, ports.ErrNoVolume): // The backup does not list it, as if it had been planned later.
+		r.t.Note(r.t.Step, "%s, which nothing mounted, has been removed", s.ID())
+		err = nil
 	case s.Continue && errors.Is(err, ports.ErrRepositoryFull):
 		d := r.t.missingData(s, runerr.OneText(err))
 		d.NoRoomIn = r.t.Step.Repository

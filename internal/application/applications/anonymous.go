@@ -52,43 +52,60 @@ func (f *sourceFinder) downServiceOwningAnonymousVolume(d state.BackupData) *sta
 	return a
 }
 
-// perTaskAnonymousVolumes returns the writable anonymous volumes of services with several tasks. No backup includes
-// such volumes.
-func (f *sourceFinder) perTaskAnonymousVolumes() (list []state.ServiceVolume) {
-	for i := range f.Nodes {
-		storage := f.Nodes[i].observedStorage()
-		if storage == nil {
+// PerTaskVolume stands for the anonymous volumes that the tasks of a service with several tasks have at one path. No
+// backup includes them.
+type PerTaskVolume struct {
+	state.ServiceVolume
+	// MayHaveFiles is false if the volumes of all observed tasks were seen to be empty.
+	MayHaveFiles bool
+}
+
+// ID returns the name by which the configuration refers to the volumes.
+func (v PerTaskVolume) ID() string {
+	return state.DataVolume + "." + state.DiscoveredSourceName(v.String(), "")
+}
+
+// forEachPerTaskVolume calls visit for each writable anonymous volume that a service with several tasks has on an
+// observed node. The volume is nil if the engine has not listed it.
+func (f *sourceFinder) forEachPerTaskVolume(n *Node, visit func(state.ServiceVolume, *state.LocalVolume)) {
+	for _, c := range n.observedStorage().Containers {
+		a := f.services[c.Service]
+		if a == nil || a.Excluded || !hasSeveralTasks(a) {
 			continue
 		}
-		for _, c := range storage.Containers {
-			a := f.services[c.Service]
-			if a == nil || a.Excluded || !hasSeveralTasks(a) {
-				continue
-			}
-			for _, m := range c.Mounts {
-				if m.AnonymousAt != "" && !m.ReadOnly && !a.MountsVolume(m.Source) {
-					list = lists.AppendIfAbsent(list, state.ServiceVolume{Service: a.Name, Target: m.AnonymousAt})
-				}
+		for _, m := range c.Mounts {
+			if m.AnonymousAt != "" && !m.ReadOnly && !a.MountsVolume(m.Source) {
+				visit(state.ServiceVolume{Service: a.Name, Target: m.AnonymousAt}, n.observedStorage().Volume(m.Source))
 			}
 		}
 	}
+}
+
+// perTaskAnonymousVolumes returns the per-task volumes of all observed nodes, sorted by ID.
+func (f *sourceFinder) perTaskAnonymousVolumes() (list []PerTaskVolume) {
+	mayHaveFiles := map[state.ServiceVolume]bool{}
+	for i := range f.Nodes {
+		if n := &f.Nodes[i]; n.observedStorage() != nil {
+			f.forEachPerTaskVolume(n, func(place state.ServiceVolume, v *state.LocalVolume) {
+				mayHaveFiles[place] = mayHaveFiles[place] || v != nil && !v.IsEmpty && !v.Excluded && n.mayHoldData(v)
+			})
+		}
+	}
+	for place, mayHave := range mayHaveFiles {
+		list = append(list, PerTaskVolume{ServiceVolume: place, MayHaveFiles: mayHave})
+	}
+	slices.SortFunc(list, func(a, b PerTaskVolume) int { return strings.Compare(a.ID(), b.ID()) })
 	return list
 }
 
-// PerTaskAnonymousVolumeIDs returns the sorted IDs of the anonymous volumes that can't be backed up because their
-// service has several tasks. It omits volumes that a backup block excludes.
-func (inv *Inventory) PerTaskAnonymousVolumeIDs() (ids []string) {
-	for _, v := range inv.perTaskVolumes {
-		id := state.DataVolume + "." + state.DiscoveredSourceName(v.String(), "")
-		isExcluded := func(b schema.Backup) bool {
-			return b.Applications != nil && state.AnyPatternMatchesID(b.Applications.Exclude, id)
-		}
-		if !slices.ContainsFunc(inv.config.Backups, isExcluded) {
-			ids = append(ids, id)
-		}
-	}
-	slices.Sort(ids)
-	return ids
+// PerTaskAnonymousVolumes returns the anonymous volumes that can't be backed up because their service has several
+// tasks, sorted by ID. It omits volumes that a backup block excludes.
+func (inv *Inventory) PerTaskAnonymousVolumes() []PerTaskVolume {
+	return lists.Filter(inv.perTaskVolumes, func(v PerTaskVolume) bool {
+		return !slices.ContainsFunc(inv.config.Backups, func(b schema.Backup) bool {
+			return b.Applications != nil && state.AnyPatternMatchesID(b.Applications.Exclude, v.ID())
+		})
+	})
 }
 
 // PerTaskVolumesWarning returns the warning and its remedy for anonymous volumes that can't be backed up because their service
@@ -96,6 +113,7 @@ func (inv *Inventory) PerTaskAnonymousVolumeIDs() (ids []string) {
 func PerTaskVolumesWarning(ids []string) (text, remedy string) {
 	text = "No backup holds " + words.Few(ids, 8) +
 		": the service has several tasks, and each has an anonymous volume of its own."
-	remedy = "If the files matter, mount a named volume at that path. " + state.DeclareDisposableAdvice(ids...)
+	remedy = "If the files matter, mount a named volume at that path, such as NAME-{{.Task.Slot}} for one per task. " +
+		"Copy the files into it first, because a deployment discards them. " + state.DeclareDisposableAdvice(ids...)
 	return text, remedy
 }

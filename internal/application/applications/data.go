@@ -15,21 +15,9 @@ import (
 func (f *sourceFinder) addVolumes(n *Node) {
 	storage := n.observedStorage()
 	use := func(v *state.LocalVolume, u workloadUsingSource) {
-		isData := v.Type != "tmpfs" && (v.Device == "" || MayHoldApplicationData(v.Device, n.dataRoot()))
-		if !isData {
-			return
+		if n.mayHoldData(v) {
+			f.addVolume(n, v).addUser(u)
 		}
-		s := f.ensureSource(sourceKey{kind: state.DataVolume, node: n.Name, subject: v.Name})
-		s.IsOnNetworkShare = v.Shared
-		s.Bytes = v.Bytes
-		s.IsExcludedByLabel = v.Excluded
-		s.bindDevicePath = v.Device
-		s.shrinkLabels.onVolume = v.MayShrink
-		s.UnreadableReason = n.dataRootExclusionReason(v.Device)
-		if p := storage.Path(v.Device); p != nil {
-			s.setPathDetails(n, p)
-		}
-		s.addUser(u)
 	}
 	mounted := func(m state.DataMount, u workloadUsingSource) {
 		switch name := n.mountedVolumeName(m); {
@@ -81,6 +69,26 @@ func (f *sourceFinder) addVolumes(n *Node) {
 	})
 }
 
+// mayHoldData reports whether a volume of the node can hold application data.
+func (n *Node) mayHoldData(v *state.LocalVolume) bool {
+	return v.Type != "tmpfs" && (v.Device == "" || MayHoldApplicationData(v.Device, n.dataRoot()))
+}
+
+// addVolume adds the source for a volume of an observed node, and returns it.
+func (f *sourceFinder) addVolume(n *Node, v *state.LocalVolume) *Source {
+	s := f.ensureSource(sourceKey{kind: state.DataVolume, node: n.Name, subject: v.Name})
+	s.IsOnNetworkShare = v.Shared
+	s.Bytes = v.Bytes
+	s.IsExcludedByLabel = v.Excluded
+	s.bindDevicePath = v.Device
+	s.shrinkLabels.onVolume = v.MayShrink
+	s.UnreadableReason = n.dataRootExclusionReason(v.Device)
+	if p := n.observedStorage().Path(v.Device); p != nil {
+		s.setPathDetails(n, p)
+	}
+	return s
+}
+
 // forEachRemovedContainerSource calls use for each source of the given kind that, according to the newest backups,
 // belongs to a standalone container that the node no longer has, as after `docker compose down`. It skips anonymous
 // volumes, because no later container would get them.
@@ -95,7 +103,7 @@ func (f *sourceFinder) forEachRemovedContainerSource(n *Node, kind string, use f
 		}
 		for _, name := range d.Containers {
 			if !slices.ContainsFunc(n.observedStorage().Containers, func(c state.LocalContainer) bool { return c.Name == name }) {
-				use(state.UnescapeSourceNameWithoutNode(d.Name), workloadUsingSource{container: name})
+				use(state.UnescapeSourceNameWithoutNode(d.Name), workloadUsingSource{container: name, isTemporary: true})
 			}
 		}
 	}
@@ -352,7 +360,7 @@ func (f *sourceFinder) addMissingSourcesAsUnreadable() {
 		onAnyNode := sourceKey{kind: d.Kind, subject: subject}
 		n := f.nodeByName(d.Node)
 		users := f.activeServicesReferencing(d.Kind, subject)
-		idle := f.downServiceOwningAnonymousVolume(d)
+		down := f.downServiceOwningAnonymousVolume(d)
 		isOnAnotherNode := inUse[onAnyNode] || (n == nil && anywhere[onAnyNode])
 		isThere := f.sources[key] != nil || isOnAnotherNode
 		isUnchecked := n != nil && n.HasConfiguredConnection && n.observedStorage() == nil
@@ -360,11 +368,13 @@ func (f *sourceFinder) addMissingSourcesAsUnreadable() {
 		switch {
 		case isUnchecked && (d.Kind != state.DataImage || isMissedByContainers):
 			f.ensureSource(key).setUnreadableAsBackedUp(d, d.Node+" was not checked")
-		case idle != nil && !isThere:
+		case d.IsIdleVolume() && len(users) == 0 && f.sources[key] == nil && f.awaitsReplacementHost(d):
+			f.ensureSource(key).setUnreadableAsBackedUp(d, d.Node+" has left the swarm, and its data is not restored yet")
+		case down != nil && !isThere:
 			s := f.ensureSource(key)
 			s.UnreadableReason = "its service has no running task"
 			s.AnonymousVolumeOwner = state.UnescapeSourceNameWithoutNode(d.Name)
-			s.addUser(userForService(idle))
+			s.addUser(userForService(down))
 		case isThere || len(users) == 0:
 		default:
 			s := f.ensureSource(key)
@@ -392,6 +402,9 @@ func (s *Source) setUnreadableAsBackedUp(d state.BackupData, reason string) {
 	s.hasNonExcludedUser = true
 	s.lastLayoutIfUnreadable = d.Layout
 	s.Containers = d.Containers
+	if s.IsIdle = d.IsIdleVolume() && len(s.Services)+len(s.Containers) == 0; s.IsIdle {
+		s.IsOutdatedCopyOnOtherNode = d.IsLeftBehind
+	}
 	if d.Anonymous != "" {
 		s.AnonymousVolumeOwner = state.UnescapeSourceNameWithoutNode(d.Name)
 	}

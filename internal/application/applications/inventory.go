@@ -65,6 +65,8 @@ type Source struct {
 	Bytes int64
 	// Services and Containers name the Swarm services and the standalone containers that use the source.
 	Services, Containers []string
+	// IsIdle reports that the source is a named volume without any user.
+	IsIdle bool
 	// IsExcludedByLabel reports that a label excludes the source from backups: state.BackupOptOutLabel is false on the
 	// source itself, or on all its users.
 	IsExcludedByLabel bool
@@ -100,6 +102,8 @@ type Source struct {
 	isCurrentCopy bool
 	// isMountedByRunningContainer reports that a running container mounts the source.
 	isMountedByRunningContainer bool
+	// hasLastingUser reports that the source has a user other than a container that is removed when it exits.
+	hasLastingUser bool
 	// hasNonExcludedUser reports that the source has a user that no label excludes from backups.
 	hasNonExcludedUser bool
 	// isOnlyForRecreatingContainers reports that the source is needed only to recreate standalone containers, as a Compose file
@@ -160,8 +164,9 @@ type Inventory struct {
 	// DatabasesWithoutVolume are the databases whose files lie in no volume or bind mount that is a source.
 	DatabasesWithoutVolume []state.Database
 
-	config         *schema.Config
-	perTaskVolumes []state.ServiceVolume
+	config            *schema.Config
+	perTaskVolumes    []PerTaskVolume
+	unreadIdleVolumes []Source
 }
 
 // sourceFinder collects the sources of an Inventory while Find runs.
@@ -171,6 +176,9 @@ type sourceFinder struct {
 	sources  map[sourceKey]*Source
 	// homePositionsBySubject has the positions in CurrentDataLocations by volume name or path.
 	homePositionsBySubject map[string][]int
+	// lastEntriesByVolume and restoreTargets are built on first use, by lastEntriesOfVolume and isRequeensOwn.
+	lastEntriesByVolume map[string][]*state.BackupData
+	restoreTargets      map[string]bool
 }
 
 type sourceKey struct{ kind, node, subject, variant string }
@@ -182,11 +190,12 @@ func DiscoverSources(in DiscoveryInput) *Inventory {
 	if in.Swarm == nil {
 		return inv
 	}
-	f := newFinder(in)
+	f, idleVolumes := newFinder(in), make([][]*state.LocalVolume, len(in.Nodes))
 	for i := range in.Nodes {
 		switch n := &in.Nodes[i]; {
 		case n.observedStorage() != nil:
 			f.addVolumes(n)
+			idleVolumes[i] = f.idleVolumesOn(n)
 			f.addBindMountSources(n)
 			inv.DatabasesWithoutVolume = append(inv.DatabasesWithoutVolume, f.assignDatabasesToSources(n)...)
 		case n.ID != "" || n.HasConfiguredConnection:
@@ -203,6 +212,9 @@ func DiscoverSources(in DiscoveryInput) *Inventory {
 	f.addImagesOnlyInBackups()
 	f.addUndiscoveredSources()
 	f.addDatabasesFromBackups()
+	for i, volumes := range idleVolumes {
+		inv.unreadIdleVolumes = append(inv.unreadIdleVolumes, f.addIdleVolumes(&in.Nodes[i], volumes)...)
+	}
 	f.recordShareWriters()
 	inv.Sources = f.assignNames(f.mergeNetworkShareDuplicates())
 	return inv
@@ -236,6 +248,7 @@ func (f *sourceFinder) nodeByName(name string) *Node {
 type workloadUsingSource struct {
 	service, container           string
 	isRunning, isExcludedByLabel bool
+	isTemporary                  bool // isTemporary reports that the container is removed when it exits, or is gone.
 	// isOnlyForRecreatingContainer reports that the container needs the source only in order to be recreated.
 	isOnlyForRecreatingContainer bool
 	mayShrinkLabel               string // mayShrinkLabel is the value of the user's state.MayShrinkLabel.
@@ -249,6 +262,7 @@ func (f *sourceFinder) userForContainer(c *state.LocalContainer) workloadUsingSo
 	if c.Service == "" {
 		return workloadUsingSource{
 			container: c.Name, isRunning: c.Running, isExcludedByLabel: c.Excluded, mayShrinkLabel: c.MayShrink,
+			isTemporary: c.Temporary,
 		}
 	}
 	u := workloadUsingSource{service: c.Service, isRunning: c.Running, isExcludedByLabel: c.Excluded, mayShrinkLabel: c.MayShrink}
@@ -271,6 +285,7 @@ func (s *Source) addUser(u workloadUsingSource) {
 	isFirst := len(s.Services)+len(s.Containers) == 0
 	s.isOnlyForRecreatingContainers = u.isOnlyForRecreatingContainer && (isFirst || s.isOnlyForRecreatingContainers)
 	s.isMountedByRunningContainer = s.isMountedByRunningContainer || u.isRunning
+	s.hasLastingUser = s.hasLastingUser || !u.isTemporary
 	s.hasNonExcludedUser = s.hasNonExcludedUser || !u.isExcludedByLabel
 	s.Services = insertSortedUnique(s.Services, u.service)
 	s.Containers = insertSortedUnique(s.Containers, u.container)

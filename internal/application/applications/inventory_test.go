@@ -235,7 +235,7 @@ func TestAFoundDirectoryLeavesOutADeclaredOne(t *testing.T) {
 
 func TestDataOutlastTheirContainer(t *testing.T) {
 	s := newStack()
-	s.on("a").Volumes = []state.LocalVolume{{Name: "notes"}, {Name: "unused"}}
+	s.on("a").Volumes = []state.LocalVolume{{Name: "notes"}, {Name: "unused", Driver: "local", IsEmpty: true}}
 	s.PreviouslyDiscoveredSources = []state.BackupData{{Kind: state.DataVolume, Name: "notes", Node: "a", Found: true, Containers: []string{"notes"}},
 		{Kind: state.DataVolume, Name: "removed", Node: "a", Found: true, Containers: []string{"removed"}}}
 	if found := DiscoverSources(s.DiscoveryInput).Sources; len(found) != 1 || found[0].Name != "notes" || !slices.Equal(found[0].Containers, []string{"notes"}) {

@@ -74,7 +74,7 @@ func (n *Node) localVolumeLocations(source string) (list []HostCopyLocation) {
 			continue
 		}
 		p := HostCopyLocation{SourceID: state.DataVolume + "." + state.DiscoveredSourceName(v.Name, ""), Directory: v.Device}
-		if isPlain := v.Driver == "local" && v.Type == "" && v.Device == ""; isPlain {
+		if v.IsPlain() {
 			p.Directory = v.Mountpoint
 		}
 		device := state.LocalPath{Path: v.Device} // A device that was not observed is judged by its path alone.

@@ -68,11 +68,15 @@ func (f *sourceFinder) sourceGettingUnsuffixedName(group []*Source) *Source {
 	if slices.ContainsFunc(group, func(s *Source) bool { return s.isCurrentCopy }) {
 		group = slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return s.IsOutdatedCopyOnOtherNode })
 	}
+	group = slices.DeleteFunc(slices.Clone(group), func(s *Source) bool {
+		isOfJobs := s.Kind == state.DataVolume && !s.IsOnNetworkShare && s.isMountedByRunningContainer && !s.hasLastingUser
+		return (s.IsIdle || isOfJobs) && !f.mayTakePlainName(s)
+	})
 	inUse := slices.DeleteFunc(slices.Clone(group), func(s *Source) bool {
 		return !s.isMountedByRunningContainer && !s.isCurrentCopy
 	})
 	switch {
-	case len(group) == 1 && group[0].IsOutdatedCopyOnOtherNode:
+	case len(group) == 0, len(group) == 1 && group[0].IsOutdatedCopyOnOtherNode:
 		return nil
 	case len(group) == 1 || group[0].Kind == state.DataImage:
 		return group[0]

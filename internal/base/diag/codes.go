@@ -589,7 +589,8 @@ var codes = []Code{
 			"requeen plan -restore=ID -only=volume.NAME"},
 	{DataUnprotected, Notice, "Some application data is not in any backup",
 		"Services or containers use volumes, files or images that no backup block covers, or that were added after " +
-			"the last backup. If their host is lost, they are lost with it.",
+			"the last backup. If their host is lost, they are lost with it. An application is at risk if a service with " +
+			"several tasks keeps files in anonymous volumes, which no backup can hold.",
 		"To back up all of them, add this line to the backup block: applications {}"},
 	{DataShrunk, Hazard, "Data may have been lost since the last good backup",
 		"Most files in a volume or directory are gone. Or its database, or a table that had only ever grown, is " +

@@ -45,6 +45,28 @@ func (v planView) discoveredSourcesTable(step document.Step) layout.Block {
 	}))
 }
 
+// idleVolumesParagraph names the volumes that a step backs up although nothing mounts them, the largest first.
+func idleVolumesParagraph(step document.Step) layout.Block {
+	if step.Kind != document.ArchiveData || step.Data == nil {
+		return nil
+	}
+	idle := lists.Filter(step.Data.Sources, func(d document.DataSource) bool {
+		return d.Unused && d.Kind == state.DataVolume && d.LeftOut == ""
+	})
+	if len(idle) == 0 {
+		return nil
+	}
+	slices.SortStableFunc(idle, func(a, b document.DataSource) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	names := lists.Map(idle, func(d document.DataSource) string {
+		if d.Bytes == 0 {
+			return plain(d.ID())
+		}
+		return plain(d.ID()) + " (" + words.Size(d.Bytes) + ")"
+	})
+	return layout.Paragraph{Text: "Nothing mounts " + words.Few(names, maxListedNames) +
+		". To leave a volume out, add it to exclude in the applications block."}
+}
+
 // largestApplicationsTable returns a row for each of the largest applications, and the names of the others.
 func largestApplicationsTable(sources []plannedSource) layout.Block {
 	name := func(own []plannedSource) string { return own[0].application }

@@ -182,7 +182,7 @@ func (v planView) stepDetails(step document.Step) []layout.Block {
 	} else if to != nil && !v.isVerbose {
 		details = append(details, layout.Paragraph{Text: "Writes the new key to " + to.File + ", encrypted."})
 	}
-	return append(append(details, v.discoveredSourcesTable(step), v.retention(step.Prune)), v.figures[step.ID]...)
+	return append(append(details, v.discoveredSourcesTable(step), idleVolumesParagraph(step), v.retention(step.Prune)), v.figures[step.ID]...)
 }
 
 // labeledRedactedCommand returns a label, and below it a shell command with its secrets hidden.

@@ -34,10 +34,8 @@ func (j *judge) checkApplicationData() {
 		text := fmt.Sprintf("No backup holds %s. If a host is lost, its data is lost with it.", sourceNames(a.Unprotected))
 		j.find(Note, diag.DataUnprotected, "", text, j.backUpAllDataRemedy())
 	}
-	if ids := j.cluster.Sources.UncoveredAnonymousVolumeIDs(); len(ids) > 0 {
-		text, remedy := applications.PerTaskVolumesWarning(ids)
-		j.find(Note, diag.DataUnprotected, "", text, remedy)
-	}
+	j.notePerTaskVolumes()
+	j.noteUnreadIdleVolumes()
 	j.noteAnonymousVolumes()
 	j.noteUnstableRabbitHostnames()
 	j.noteImagesNeedingRegistry()
@@ -48,6 +46,27 @@ func (j *judge) checkApplicationData() {
 		list := findUnusedSources(j.cluster, n)
 		a.Unused = append(a.Unused, list...)
 		j.noteUnusedSources(list)
+	}
+}
+
+// notePerTaskVolumes adds a note on the anonymous volumes that no backup can hold, unless a protection flaw names them.
+func (j *judge) notePerTaskVolumes() {
+	ids := lists.Filter(j.cluster.Sources.UncoveredAnonymousVolumeIDs(), func(id string) bool {
+		return !slices.ContainsFunc(j.flaws, func(f verdict.Flaw) bool { return slices.Contains(f.Sources, id) })
+	})
+	if len(ids) > 0 {
+		text, remedy := applications.PerTaskVolumesWarning(ids)
+		j.find(Note, diag.DataUnprotected, "", text, remedy)
+	}
+}
+
+// noteUnreadIdleVolumes adds a note on the volumes that nothing mounts, and that requeen does not mount unasked.
+func (j *judge) noteUnreadIdleVolumes() {
+	if ids := j.cluster.Sources.Inventory().UnreadIdleVolumeIDs(); len(ids) > 0 {
+		text := fmt.Sprintf("No backup holds %s. requeen does not mount an unused volume with a driver or options.",
+			words.List(ids))
+		j.find(Note, diag.DataUnprotected, "", text,
+			"If a volume's files matter, give it a volume block. If not, add it to exclude in the applications block.")
 	}
 }
 

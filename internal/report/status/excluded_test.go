@@ -64,7 +64,7 @@ func TestAContainerThatWaitsForExcludedDataIsOneProblem(t *testing.T) {
 			// A backup that dropped the source, or marked it as unused, would report it as abandoned.
 			joined := cluster.Join(in.Config, in.State)
 			s := lists.Find(joined.Sources.All, func(s *cluster.Source) bool { return s.ID() == site })
-			if s == nil || joined.Workloads.HasOnlyRemovedContainers(s) || joined.Sources.ReadObstacle(s).Code == "" {
+			if s == nil || joined.Workloads.IsUnused(s) || joined.Sources.ReadObstacle(s).Code == "" {
 				t.Errorf("the next backup would not list the source as missing: %+v", s)
 			}
 		})

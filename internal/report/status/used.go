@@ -91,6 +91,9 @@ func findUnusedSources(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource
 			cluster.IsRestorePending(c.Observed, d.ID()) {
 			continue
 		}
+		if isEmptiedIdleVolume(c.Membership, d) {
+			continue
+		}
 		if d.Found && !isInUse(c.Sources.Inventory(), d) || !d.Found && isDeclaredVolumeGone(c.Membership, n, d) {
 			list = append(list, UnusedSource{Source: d.ID(), Node: d.Node, Bytes: d.Bytes, BackupID: n.Newest.ID})
 		}
@@ -98,10 +101,23 @@ func findUnusedSources(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource
 	return list
 }
 
+// isEmptiedIdleVolume reports whether a volume that nothing mounted at a backup still exists, and has no files now.
+func isEmptiedIdleVolume(membership *cluster.Membership, d state.BackupData) bool {
+	n := membership.Node(d.Node)
+	if !d.IsIdleVolume() || n == nil || n.Host.Storage == nil {
+		return false
+	}
+	v := n.Host.Storage.Volume(d.Subject())
+	return v != nil && v.IsEmpty
+}
+
 // isInUse reports whether an application on any node still uses a source that a backup had discovered.
 func isInUse(inventory *applications.Inventory, d state.BackupData) bool {
 	owner, subject, restoredSubject := state.UnescapeSourceNameWithoutNode(d.Name), d.Subject(), d.RestoredSubject()
 	return lists.FindPointer(inventory.Sources, func(s *applications.Source) bool {
+		if s.IsIdle && !d.Unused { // its users were removed after the backup
+			return false
+		}
 		hasSameOwner := s.AnonymousVolumeOwner != "" && s.AnonymousVolumeOwner == owner
 		return s.Kind == d.Kind && (s.VolumePathOrImageReference == subject ||
 			s.VolumePathOrImageReference == restoredSubject || hasSameOwner)

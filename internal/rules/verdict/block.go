@@ -237,6 +237,9 @@ func (j *judge) noteUnprotectedSources(protections []cluster.Protection) {
 			continue
 		}
 		names := j.Cluster.Workloads.ApplicationsOf(p.Source)
+		if p.IsIdle {
+			names = []string{p.ID()}
+		}
 		j.recordLastGoodCopy(names, "", nil)
 		j.flaws = append(j.flaws, Flaw{
 			Kind: NotIncluded, State: NotProtected, Applications: names, Code: diag.DataUnprotected,

@@ -41,6 +41,7 @@ const (
 	BackupsOnDataHost     FlawKind = "same host"  // the only backups are on the host that has the data
 	UnsafeStoreCopy       FlawKind = "unsafe"     // a data store may not come back from the copy of its files
 	UnconfirmedImage      FlawKind = "image"      // an image is in no backup, and no registry was seen to have it
+	PerTaskVolumes        FlawKind = "per task"   // the tasks of a service have files in anonymous volumes, which no backup holds
 	NoRetention           FlawKind = "retention"  // the backup block has no keep block
 )
 

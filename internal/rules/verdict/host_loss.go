@@ -15,7 +15,7 @@ import (
 // isOfSetup reports whether the flaw lies in what the configuration backs up, and where. Such a flaw puts applications
 // at risk although every backup succeeds.
 func (f Flaw) isOfSetup() bool {
-	return f.Kind == BackupsOnDataHost || f.Kind == UnsafeStoreCopy || f.Kind == UnconfirmedImage
+	return slices.Contains([]FlawKind{BackupsOnDataHost, UnsafeStoreCopy, UnconfirmedImage, PerTaskVolumes}, f.Kind)
 }
 
 // SetupWarnings returns the flaws of a block's setup as warnings, which a notification sends once.
@@ -41,6 +41,7 @@ func (j *judge) checkRecoveryFromHostLoss(protections []cluster.Protection) {
 	for _, n := range j.Needs {
 		j.checkUnsafeStoreCopies(n, protections)
 		j.checkUnstoredImages(n, protections)
+		j.checkPerTaskVolumes(n)
 	}
 }
 

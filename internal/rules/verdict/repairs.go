@@ -64,7 +64,7 @@ func (j *judge) isDataLossRepaired(n *cluster.Need, c state.DataChange, h copyHi
 func (j *judge) isAbandonedSourceUsedAgain(n *cluster.Need, c state.DataChange) bool {
 	return slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
 		isSame := state.UnescapeSourceNameWithoutNode(s.ID()) == state.UnescapeSourceNameWithoutNode(c.Source)
-		return isSame && slices.Contains(s.Applications, c.Application) && !j.Cluster.Workloads.HasOnlyRemovedContainers(s)
+		return isSame && slices.Contains(s.Applications, c.Application) && !j.Cluster.Workloads.IsUnused(s)
 	})
 }
 

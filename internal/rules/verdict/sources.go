@@ -56,7 +56,7 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 			s.applications = applicationsOf(s.newestBackup.Source(s.id))
 		}
 		// a leftover volume does not protect a removed application
-		if s.observedSource != nil && j.Cluster.Workloads.HasOnlyRemovedContainers(s.observedSource) {
+		if s.observedSource != nil && j.Cluster.Workloads.IsUnused(s.observedSource) {
 			s.applications = lists.Filter(s.applications, func(name string) bool { return j.applications[name] != nil })
 		}
 		if cluster.IsExcludedAndAwaited(j.Cluster.Observed, s.id) && s.newestBackup != nil {

@@ -41,7 +41,7 @@ func MarkSuspectCopies(
 		if d.Missing || d.IsLeftBehind {
 			continue
 		}
-		if d.Kind == state.DataImage || d.Durability.IsDisposable() {
+		if d.Kind == state.DataImage || d.Durability.IsDisposable() || d.IsIdleVolume() && d.Empty() {
 			continue
 		}
 		d.RestoredAsOf = restoredBackup(*d, earlier).TakenAt

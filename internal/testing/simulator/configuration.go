@@ -69,10 +69,16 @@ func (r *Run) configure(a arguments) {
 	case "swarm-only":
 		r.writeMinimalConfiguration(`swarm { from = "follower" }`, recovery)
 	}
+	if slices.ContainsFunc(r.services, func(s *service) bool { return s.kind == kindCache }) {
+		r.setAttribute("cluster", "disposable", allCaches)
+	}
 	r.noteBackup(func() Result { return r.apply() })
 	r.expectSuccess(r.last)
 	r.rememberBackup(backupID.FindString(r.requeen(Fault{}, "backup", "list").Stdout))
 }
+
+// allCaches is the value of disposable with which the user declares the present and future caches.
+const allCaches = `["volume.*_cache"]`
 
 // blockPattern matches a top-level block, as init and this package write it.
 func blockPattern(header string) *regexp.Regexp {

@@ -3,8 +3,10 @@ package simulator
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // serviceEvents are what people do with the docker command.
@@ -94,6 +96,11 @@ func (r *Run) usesShare() bool {
 }
 
 func canDeploy(r *Run, a arguments) bool {
+	if text, err := os.ReadFile(r.configurationFile()); err == nil && a.words[1] == kindCache {
+		if !strings.Contains(string(text), allCaches) { // its loss would raise a true alarm
+			return false
+		}
+	}
 	return r.service(a.words[0]) == nil && isInSwarm(r, a) && (a.words[1] != kindShare || !r.usesShare())
 }
 

@@ -77,6 +77,7 @@ func (l *look) observeHostStorage(
 	}
 	lookUpIncompleteImagesInRegistries(ctx, m, r.engine, swarm, &storage)
 	storage.Copies = l.measureLocalCopies(ctx, m, swarm, &r.host)
+	l.measureVolumes(ctx, m, applications.VolumesToMeasure(swarm, &r.host))
 	if l.o.SizeTime > 0 {
 		l.measureDataWithoutBackup(ctx, m, &r.host, backedUp)
 	}
@@ -128,6 +129,23 @@ func (l *look) inspectPathsWithRetry(ctx context.Context, m machine, paths []str
 // sizeMeasurementGracePeriod is the time that a host gets to deliver its answer, on top of the time limit for measuring sizes.
 const sizeMeasurementGracePeriod = 2 * time.Second
 
+// measureVolumes finds out which of a host's plain volumes are empty, and measures the others for as long as the options
+// allow.
+func (l *look) measureVolumes(ctx context.Context, m machine, volumes []*state.LocalVolume) {
+	if len(volumes) == 0 {
+		return
+	}
+	limit := max(l.o.SizeTime, time.Millisecond) // timeout(1) takes 0 for no limit
+	call, cancel := bounded(ctx, limit+max(l.o.HostTimeout, sizeMeasurementGracePeriod))
+	defer cancel()
+	dirs := lists.Map(volumes, func(v *state.LocalVolume) string { return v.Mountpoint })
+	for i, measured := range m.MeasureDirectories(call, dirs, limit) {
+		if volumes[i].IsEmpty = measured.IsEmpty; l.o.SizeTime > 0 {
+			volumes[i].Bytes = measured.Bytes
+		}
+	}
+}
+
 // measureDataWithoutBackup sets the sizes of the host's local volumes and paths that are not among the backed-up data.
 func (l *look) measureDataWithoutBackup(ctx context.Context, m machine, h *state.Host, backedUp []state.BackupData) {
 	known := map[string]bool{}
@@ -156,8 +174,7 @@ func (l *look) measureDataWithoutBackup(ctx context.Context, m machine, h *state
 	}
 	for i := range h.Storage.Volumes {
 		v := &h.Storage.Volumes[i]
-		hasMountOptions := v.Type != "" || v.Device != ""
-		if v.Driver == "local" && !hasMountOptions {
+		if v.IsPlain() && !v.IsEmpty && v.Bytes == 0 {
 			add(v.Name, v.Mountpoint, &v.Bytes)
 		}
 	}

@@ -53,7 +53,7 @@ func (c *fileStats) applyTo(d *state.BackupData) {
 	if d.Durability == state.LogOrCache && hasDatabaseOrStore {
 		d.Durability = state.DurableStore
 	}
-	if d.Durability.IsDisposable() || c.looksLikeRotatedLogs(d) {
+	if d.Durability.IsDisposable() || d.Durability == state.LogOrCache || c.looksLikeRotatedLogs(d) {
 		d.MayShrink = true
 	}
 }

@@ -33,7 +33,7 @@ type dataLocation struct {
 func (r *Reader) inspectVolume(ctx context.Context, req ports.DataRequest) (v state.Volume, err error) {
 	if d := req.Source; d.Kind == state.DataVolume {
 		if v, err = r.access.Volume(ctx, d.Node, d.Volume); err == nil && v.Looked == state.Absent {
-			err = fmt.Errorf("%s: the engine has no volume %s", d.Node, d.Volume)
+			err = fmt.Errorf("%s: %w %s", d.Node, ports.ErrNoVolume, d.Volume)
 		}
 	}
 	return v, err

@@ -94,7 +94,7 @@ func (p *DataBackupPlanner) dataSource(d *cluster.Source) document.DataSource {
 	s := document.DataSource{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Image: d.Image,
 		Found: d.IsDiscovered, Anonymous: d.IsAnonymous, File: d.IsFile, Shared: d.IsShared, Bytes: d.Bytes, Layout: d.Layout,
 		Consistency: d.Consistency, PauseSeconds: draft.Seconds(d.MaxPause), Quiesce: slices.Clone(d.Quiesce),
-		MayShrink: d.ShrinkAllowance.MayEntireSourceShrink, MayShrinkFiles: slices.Clone(d.ShrinkAllowance.FilePatterns), Crashing: p.Cluster.Workloads.CrashingWorkloadsUsing(d), Unused: p.Cluster.Workloads.HasOnlyRemovedContainers(d),
+		MayShrink: d.ShrinkAllowance.MayEntireSourceShrink, MayShrinkFiles: slices.Clone(d.ShrinkAllowance.FilePatterns), Crashing: p.Cluster.Workloads.CrashingWorkloadsUsing(d), Unused: p.Cluster.Workloads.IsUnused(d),
 		Incremental: d.Incremental, Direct: d.Direct, Exclude: slices.Clone(d.Exclude), TimeoutSeconds: draft.Seconds(d.Timeout), Continue: d.IsOptional}
 	s.IsLeftBehind, s.IsAccepted = d.IsOldCopy(), p.Cluster.Homes.IsAcceptedSinceLastBackup(d)
 	s.IsOtherDirectory, s.IsRenewed = p.Cluster.Homes.DirectoryFault(d).IsOtherDirectory(), p.Cluster.Homes.WasRedeployedWithNewData(d)

@@ -166,7 +166,6 @@ func (p *Planner) addApplicationRecoverySteps(r data.Restore, faults []state.Fau
 	p.addPanelAddressUpdateTasks(r)
 	p.Data.WarnOfContainersNotInBackup(r)
 	p.warnOfStoppedInitContainers(r)
-	p.Data.WarnOfSkippedLogsAndCaches(r, p.Data.HasLostHost)
 	p.Data.WarnOfDatabasesNotInBackup(b, func(string) bool { return true })
 	for _, text := range state.UniqueFaultTexts(r.ExtraWorkloadsToAwait.Faults) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{

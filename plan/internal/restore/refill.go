@@ -284,10 +284,6 @@ func (p *ReplacementHostRestorer) choosePartsJoiningHostsLack(c *lineage.Candida
 			after.UseNewerBackupFor(p.Cluster.Workloads.ApplicationOf(d.BackupRecord.Dump.Service), d.BackupRecord.Earlier)
 		}
 	}
-	p.Data.WarnOfSkippedLogsAndCaches(before, func(held state.BackupData) bool {
-		return p.Data.HasLostHost(held) &&
-			slices.Contains(to.JoiningNodes, p.Cluster.Membership.Successor(held.Node, held.NodeID))
-	})
 	f.restoreBeforeJoin, f.restoreAfterJoin = before, after
 	return nil
 }
