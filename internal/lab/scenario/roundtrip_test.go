@@ -70,6 +70,9 @@ func (s *roundTrip) plays(t *testing.T, e episode) {
 	s.t = t
 	backedUp := s.works()
 	s.applies(0, "-backup")
+	if torture() && s.worker == "" {
+		s.accountsForAllData(map[string]string{"m1": s.manager})
+	}
 	e.run(backedUp)
 }
 
