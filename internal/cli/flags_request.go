@@ -19,7 +19,8 @@ func addPlanRequestFlags(cmd *cobra.Command, request *planning.Request, helpPref
 		helpPrefix+"create the declared swarm from empty hosts, if the cluster has no backups")
 	cmd.Flags().StringVar(&request.Restore, "restore", "",
 		helpPrefix+"restore the backup `ID`, or latest, or the newest before a time such as yesterday or 3d; "+
-			"a database with point_in_time is restored to that time itself; recovery.allow must permit restore")
+			"a database with point_in_time is restored to that time itself, and with ID+wal or latest+wal to its last "+
+			"stored commit; to restore the swarm, recovery.allow must permit restore")
 	cmd.Flags().BoolVar(&request.CutOver, "cut-over", false,
 		helpPrefix+"stop the applications, and start them on the nodes that they move to (replaces, takes)")
 	cmd.Flags().BoolVar(&request.ReplaceCredentials, "replace-credentials", false,
@@ -41,7 +42,8 @@ func addPlanRequestFlags(cmd *cobra.Command, request *planning.Request, helpPref
 			"without stopping anything; `PATH` is relative to that volume or directory; may be repeated")
 	cmd.Flags().StringArrayVar(&request.Targets, "target", nil,
 		helpPrefix+"plan only for `TARGET`: a node's name or backup.NAME; may be repeated")
-	mayBe(cmd, "restore", cobra.CompletionWithDesc("latest", "the newest verified backup"))
+	mayBe(cmd, "restore", cobra.CompletionWithDesc("latest", "the newest verified backup"),
+		cobra.CompletionWithDesc("latest+wal", "that backup, with all stored WAL"))
 	kinds := map[string]completionKind{
 		"only":    completionOfRestoreParts,
 		"exclude": completionOfRestoreParts,

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
@@ -37,19 +38,18 @@ func WALArchive(cfg *schema.Config, st *state.State, database string) walchain.A
 }
 
 // RestoreArgumentForLostData returns the value of -restore that brings lost sources back from a backup with as many of
-// their writes as possible. A restore by ID replays no WAL, so that is the time at which the WAL of their databases ends.
+// their writes as possible, which includes the stored WAL of their databases.
 //
-// It is the backup's ID if no one time serves all of those databases, or if one of them has lost rows since, which a
-// replay would lose again. The plan of that restore then names the command for each database (RQ497).
+// It is only the backup's ID if one of those databases has lost rows since, which a replay would lose again.
 func (bh *BackupHistory) RestoreArgumentForLostData(backupID string, sourceIDs ...string) string {
 	if !StoresWAL(bh.Declared) {
 		return backupID
 	}
 	named := bh.NewestUsableBackup(func(b *state.Backup) bool { return b.ID == backupID })
-	if named == nil { // A time would not select it.
+	if named == nil {
 		return backupID
 	}
-	var ends []time.Time
+	argument := backupID
 	for _, id := range sourceIDs {
 		q := restorepoint.Of(restorepoint.ByID(id), restorepoint.Recovery)
 		q.Replays = true
@@ -57,13 +57,11 @@ func (bh *BackupHistory) RestoreArgumentForLostData(backupID string, sourceIDs .
 		if point.Backup != nil && bh.HasLostRowsSince(id, point.Backup.TakenAt) {
 			return backupID
 		}
-		ends = append(ends, lists.Map(point.Databases, func(r restorepoint.Reach) time.Time { return r.Until })...)
+		if slices.ContainsFunc(point.Databases, func(r restorepoint.Reach) bool { return r.Until.After(named.TakenAt) }) {
+			argument = cmdline.WithWAL(backupID)
+		}
 	}
-	// A time selects only among the backups before it.
-	if end := walchain.CommonEnd(ends); end.After(named.TakenAt) {
-		return state.TimeArgument(end)
-	}
-	return backupID
+	return argument
 }
 
 // HasLostRowsSince reports whether a backup after a time has found that a database in a source has lost rows. A loss
@@ -85,8 +83,8 @@ func (bh *BackupHistory) isUndone(b *state.Backup, source string) bool {
 	})
 }
 
-// RestoreArgumentToRepeat returns the value of -restore that repeats an interrupted restore of some of its sources.
-func (bh *BackupHistory) RestoreArgumentToRepeat(r state.RestoreRecord, sourceIDs ...string) string {
+// RestoreArgumentToRepeat returns the value of -restore that repeats an interrupted restore of its sources.
+func RestoreArgumentToRepeat(r state.RestoreRecord) string {
 	for _, target := range r.ReplayTo { // A restore has only one target.
 		if !target.IsZero() {
 			return state.TimeArgument(target)
@@ -95,7 +93,7 @@ func (bh *BackupHistory) RestoreArgumentToRepeat(r state.RestoreRecord, sourceID
 	if len(r.ReplayTo) == 0 {
 		return r.Backup
 	}
-	return bh.RestoreArgumentForLostData(r.Backup, sourceIDs...)
+	return cmdline.WithWAL(r.Backup)
 }
 
 // WALGoal returns the goal that the WAL of a database is stored.

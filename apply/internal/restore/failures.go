@@ -1,18 +1,15 @@
 package restore
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/state/walchain"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -132,17 +129,15 @@ func (f FailedApplications) RetryFlags(p *document.Plan) (flags []string) {
 	return []string{"-only=" + strings.Join(lists.SortedUnique(lists.Filter(parts, f.ContainsID)), ",")}
 }
 
-// restoreArgument returns the value of -restore that repeats some steps of a restore from a backup. If they replay WAL,
-// that is the time at which their replays end, since a restore by the backup's ID replays none.
+// restoreArgument returns the value of -restore that repeats some steps of a restore from a backup, with their WAL.
 func restoreArgument(backup string, steps ...document.Step) string {
-	var ends []time.Time
 	for _, s := range steps {
 		for _, replay := range s.Replays() {
-			ends = append(ends, cmp.Or(replay.Target, replay.StoredUntil))
+			if !replay.Target.IsZero() { // A restore has only one target.
+				return state.TimeArgument(replay.Target)
+			}
+			backup = cmdline.WithWAL(backup)
 		}
-	}
-	if end := walchain.CommonEnd(ends); !end.IsZero() {
-		return state.TimeArgument(end)
 	}
 	return backup
 }

@@ -7,7 +7,7 @@ import (
 
 // Restore is a request to restore a backup, as the flags of plan and apply express it.
 type Restore struct {
-	// Backup is the value of -restore: an ID, a time, Latest, AnyBackup or AnyTime.
+	// Backup is the value of -restore: an ID, a time, Latest, a result of WithWAL, AnyBackup or AnyTime.
 	Backup string
 	// Onto is the manager to restore on, AnyNode, or "" for the default.
 	Onto                 string
@@ -18,6 +18,19 @@ type Restore struct {
 
 // Latest selects the newest backup.
 const Latest = "latest"
+
+const walSuffix = "+wal"
+
+// WithWAL returns the value of -restore that adds all stored WAL to a backup's ID or to Latest.
+func WithWAL(backup string) string { return strings.TrimSuffix(backup, walSuffix) + walSuffix }
+
+// CutWAL returns the backup in a value of -restore, and whether the value asks for all stored WAL.
+func CutWAL(argument string) (backup string, hasWAL bool) {
+	if backup, hasWAL = strings.CutSuffix(argument, walSuffix); backup == "" {
+		return argument, false
+	}
+	return backup, hasWAL
+}
 
 // These placeholders stand for a value that the user must choose.
 const (

@@ -52,6 +52,7 @@ func TestPointInTime(t *testing.T) {
 	s.bringsDroppedDatabaseBack()
 	s.undoesDeletionFromThePage()
 	if torture() {
+		s.restoresLastStoredCommit()
 		s.killedUploadLosesNothing()
 		s.damagedWALChangesNothing()
 		s.lostSlotRaisesAlarm()
@@ -180,6 +181,37 @@ func (s *walShop) restoresTo(entry ledgerEntry) {
 	s.prints(s.appliesWithoutAlarm(restoreFlags(entry.at)...), "To undo the restore", "-only=volume.shop_pgdata")
 	s.holdsExactly(entry)
 	s.expectSlots(1)
+}
+
+// restoresLastStoredCommit expects every stored commit from latest+wal, and from the advice for a removed volume.
+func (s *walShop) restoresLastStoredCommit() {
+	s.t.Helper()
+	commitsAndStores := func() ledgerEntry {
+		s.stopsWALTimer()
+		s.commitsForSomeSeconds()
+		s.does("backup", "wal", "state")
+		return ledgerEntry{time.Now(), s.commitsBefore(time.Now().Add(time.Hour))}
+	}
+	entry := commitsAndStores()
+	s.sql("truncate pgbench_history")
+	flags := []string{"-approve=" + diag.DataReplaced, "-only=database.shop_db"}
+	s.refuses([]string{diag.OlderCopyUsed, "-restore=latest+wal"}, append([]string{"apply", "-auto-approve", "-restore=latest"}, flags...)...)
+	s.does(append([]string{"apply", "-auto-approve", "-restore=latest+wal"}, flags...)...)
+	s.holdsExactly(entry)
+
+	entry = commitsAndStores()
+	s.on("m1", "docker service scale -d shop_db=0")
+	s.succeeds("w1", "docker ps -aq -f volume=shop_pgdata | xargs -r docker rm -f; docker volume rm shop_pgdata")
+	s.on("m1", "docker service scale -d shop_db=1")
+	s.succeeds("w1", inDatabase("psql -c ''"))
+	printed := regexp.MustCompile(`-restore=\S+\+wal -only=volume.shop_pgdata`).FindString(oneLine(s.run("status").both()))
+	if printed == "" {
+		s.t.Fatal("status offers no restore with all stored WAL")
+	}
+	s.does(append([]string{"apply", "-auto-approve", "-approve=" + diag.DataReplaced}, strings.Fields(printed)...)...)
+	s.holdsExactly(entry)
+	s.startsWALTimer()
+	s.commitsAndAwaitsTheTimer()
 }
 
 // ledgerWriter commits numbered rows until the server stops, and logs each number that the server has acknowledged.

@@ -47,7 +47,7 @@ func (p *page) writeWindows(database string) {
 		p.writeMarkup(`<p class="note warn">The WAL in repository {} can't be listed, so windows may be missing.</p>`,
 			words.List(words.Quoted(archive.Unlisted)))
 	}
-	windows := archive.Windows()
+	windows := archive.SelectableWindows()
 	if len(windows) == 0 {
 		if len(archive.Unlisted) == 0 {
 			p.writeMarkup(`<p class="note">No WAL is stored after a backup yet.</p>`)
@@ -56,6 +56,10 @@ func (p *page) writeWindows(database string) {
 	}
 	p.writeMarkup(`<p class="soft">These commands restore only the database, whichever backup is chosen above. ` +
 		`For another second in a window, change the time in the command, which is in UTC.</p>`)
+	p.writeMarkup(`<section class="card source"><h3>Up to the last stored commit</h3>`)
+	p.writeRestoreCommand("Restore "+database+" with all stored WAL",
+		cmdline.ApplyRestore(cmdline.WithWAL(cmdline.Latest), state.DatabaseIDPrefix+"."+database))
+	p.writeMarkup("</section>\n")
 	for _, w := range slices.Backward(windows) {
 		p.writeMarkup(`<section class="card source"><h3>From {} to {}</h3>`, p.formatTime(w.From), p.formatTime(w.To))
 		p.writeRestoreCommand("Restore "+database+" to "+p.formatTime(w.To),

@@ -163,6 +163,7 @@ func isNeitherSwarmNorObject(part string) bool { return part != plan.PartSwarm &
 // namedBackup returns the readable backup that a value of -restore names by its ID, or that latest or a time means for
 // some parts. It returns the zero Backup if there is none.
 func (c *Checker) namedBackup(argument string, parts ...string) state.Backup {
+	argument, _ = cmdline.CutWAL(argument)
 	before, isTime := state.ParseBackupCutoffTime(argument, c.in.Now)
 	if !isTime && argument != cmdline.Latest {
 		for _, r := range c.in.State.Repositories {

@@ -72,14 +72,15 @@ func restoresSwarm(r cmdline.Restore) bool {
 // refusalSentence returns the sentence that says that a restore is refused. isPartly is set if the restore would work
 // with some parts excluded.
 func refusalSentence(r cmdline.Restore, isPartly bool) string {
-	subject, backup := words.Some(r.Only), "backup "+r.Backup
+	id, _ := cmdline.CutWAL(r.Backup)
+	subject, backup := words.Some(r.Only), "backup "+id
 	switch {
 	case restoresSwarm(r):
 		subject = "the swarm"
 	case len(r.Only) == 0 || slices.Contains(r.Only, plan.PartMissing):
 		subject = "the missing parts"
 	}
-	if r.Backup == cmdline.Latest {
+	if id == cmdline.Latest {
 		backup = "the latest backup"
 	}
 	if isPartly {

@@ -23,7 +23,7 @@ func (j *judge) collectWindows(block schema.Backup, b *Backup) {
 	for _, database := range block.WALDatabases() {
 		archive := cluster.WALArchive(j.in.Config, j.in.State, database)
 		b.PointInTime = append(b.PointInTime, PointInTime{
-			Database: database, Windows: archive.Windows(), StoredUntil: archive.StoredUntil(),
+			Database: database, Windows: archive.SelectableWindows(), StoredUntil: archive.StoredUntil(),
 			IsUnknown: len(archive.Unlisted) == len(block.Places()),
 		})
 	}

@@ -39,6 +39,8 @@ type Base struct {
 	IsTrusted bool
 	// RecordedAt is when the host has recorded the backup, or zero.
 	RecordedAt time.Time
+	// takenAt is the time of the backup, in an Archive's Bases.
+	takenAt time.Time
 }
 
 // Of returns what some repositories hold of a database.
@@ -75,7 +77,7 @@ func (a *Archive) addBases(b *state.Backup) {
 		if !isBase || held.IsLeftBehind || b.IsDamaged(held.ID()) {
 			continue
 		}
-		base.IsTrusted = b.Grade(held.ID()).IsTrusted()
+		base.IsTrusted, base.takenAt = b.Grade(held.ID()).IsTrusted(), b.TakenAt
 		if !slices.Contains(a.Bases, base) {
 			a.Bases = append(a.Bases, base)
 		}
@@ -186,8 +188,21 @@ func (w Window) Contains(at time.Time) bool { return !at.Before(w.From) && !at.A
 func (w Window) isEmpty() bool { return w.To.Before(w.From) }
 
 // Windows returns the times to which the database can be restored, oldest first.
-func (a Archive) Windows() (windows []Window) {
-	routes := a.allRoutes()
+func (a Archive) Windows() []Window { return windowsOf(a.allRoutes()) }
+
+// SelectableWindows returns the windows in whole seconds, so that -restore accepts both ends as they are printed. A
+// time selects only among the backups before it.
+func (a Archive) SelectableWindows() []Window {
+	return windowsOf(lists.Map(a.allRoutes(), func(r Route) Route {
+		if !r.From.After(r.Base.takenAt) {
+			r.From = r.Base.takenAt.Add(time.Nanosecond)
+		}
+		r.From, r.To = r.From.Add(time.Second-time.Nanosecond).Truncate(time.Second), r.To.Truncate(time.Second)
+		return r
+	}))
+}
+
+func windowsOf(routes []Route) (windows []Window) {
 	slices.SortFunc(routes, func(x, y Route) int { return x.From.Compare(y.From) })
 	for _, r := range routes {
 		last := len(windows) - 1

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -38,7 +39,7 @@ func printedRestores(text string) (list []printedRestore) {
 		flags := lists.Filter(strings.Fields(strings.ReplaceAll(text[at[2]:at[3]], "'", "")), func(flag string) bool {
 			return !strings.HasPrefix(flag, "-approve=") && flag != "-auto-approve" && flag != "-out"
 		})
-		backup := flagValue(flags, "-restore=")
+		backup, _ := cmdline.CutWAL(flagValue(flags, "-restore="))
 		hasPlaceholder := backup == "ID" || backup == "TIME" ||
 			slices.Contains(flags, "-onto=NODE") || slices.Contains(flags, "-only=volume.NAME")
 		if backup == "" || hasPlaceholder {
@@ -76,7 +77,8 @@ func (r *Run) checkPrintedRestores(args []string, began time.Time) {
 	isForLater := args[0] == "plan" && r.last.Status == 0 || r.last.Hit != ""
 	for _, printed := range printedRestores(r.lastMessages(args)) {
 		restoresIt := func(p *document.Plan) bool { return restoresFrom(p, printed.backup) }
-		isRequested := flagValue(args, "-restore=") == printed.backup || slices.ContainsFunc(r.unfinished, restoresIt)
+		requested, _ := cmdline.CutWAL(flagValue(args, "-restore="))
+		isRequested := requested == printed.backup || slices.ContainsFunc(r.unfinished, restoresIt)
 		if !isRequested && !returnPattern.MatchString(printed.sentence) {
 			r.checkLossIsOpen(printed)
 		}

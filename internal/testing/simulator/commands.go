@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
@@ -296,11 +297,13 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 
 // noteReplacedData updates the model after a plan that restores all of a service's data has run.
 func (r *Run) noteReplacedData(p *savedPlan, s *service, before []string, result Result) {
-	requested := flagValue(p.flags, "-restore=")
+	requested, hasWAL := cmdline.CutWAL(flagValue(p.flags, "-restore="))
 	restored, undone := p.backedUp[s], r.writesAfterBackup(requested, before)
 	at, isTime := p.requestedTime(s)
 	if isTime {
 		restored, undone = s.writesAt(at)
+	} else if hasWAL && s.storesWAL {
+		undone = nil
 	} else if requested != "" && requested != "latest" {
 		restored = r.backupNamed(requested).holds[s]
 	}

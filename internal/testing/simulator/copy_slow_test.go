@@ -160,6 +160,9 @@ func TestACopyIsRefreshedToATime(t *testing.T) {
 		if !has("write-9000") || has("write-9001") {
 			c.t.Errorf("at %s the copy has %v", at, c.writesOn(copyHost))
 		}
+		if c.onCopy(0, "apply", "-auto-approve", "-approve="+diag.DataReplaced, "-restore=latest+wal"); !has("write-9001") {
+			c.t.Errorf("with all WAL the copy has %v", c.writesOn(copyHost))
+		}
 	})
 }
 
@@ -279,4 +282,25 @@ func TestACopyKnowsItsSettingsAfterADeployment(t *testing.T) {
 		c.onCopy(0, "host", "cleanup", "-auto-approve", "-without-copy")
 		c.isQuiet()
 	})
+}
+
+func TestACopyIsRefreshedFromANewerBackupOfItsApplication(t *testing.T) {
+	for name, command := range map[string][]string{
+		"a quick backup":             {"backup", "run", "state", "-only=application.shop"},
+		"the backup after a restore": {"apply", "-auto-approve", "-approve=" + diag.DataReplaced, "-restore=latest+wal", "-only=database.shop"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCopy(t, "enable-restic\nconfigure point-in-time", func(c stagingCopy) {
+				c.onCopy(0, "apply", "-auto-approve")
+				c.Write(c.shopOn("w1"), "write-9000")
+				c.Wait(time.Hour)
+				c.onOriginal("backup", "wal", "state")
+				c.onOriginal(command...)
+				output := c.onCopy(0, "apply", "-auto-approve", "-approve="+diag.DataReplaced, "-restore=latest", "-only=application.shop")
+				if got := c.writesOn(copyHost); !slices.Contains(got, "write-9000") || strings.Contains(output, diag.OlderHoldsData) {
+					c.t.Errorf("after the refresh the copy has %v", got)
+				}
+			})
+		})
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
@@ -81,9 +82,9 @@ func (p *savedPlan) requestedTime(s *service) (at time.Time, isTime bool) {
 // replaysAllWAL reports whether a request is one for which the manual promises all stored commits. It does not ask the
 // plan, which may be wrong.
 func (p *savedPlan) replaysAllWAL() bool {
-	requested := flagValue(p.flags, "-restore=")
+	requested, hasWAL := cmdline.CutWAL(flagValue(p.flags, "-restore="))
 	selectsData := slices.ContainsFunc(p.flags, func(flag string) bool {
 		return strings.HasPrefix(flag, "-only=") && flag != "-only=missing"
 	})
-	return requested == "" || requested == "latest" && !selectsData
+	return requested == "" || hasWAL || requested == "latest" && !selectsData
 }

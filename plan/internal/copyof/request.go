@@ -124,10 +124,11 @@ func outdatedApplications(copyOf *schema.CopyOf, st *state.State) (names []strin
 	return names
 }
 
-// WithoutUnrequestedWAL hides the stored WAL from a copy's plan, unless -restore names a time. A database then comes from
-// the same backup as its application's files.
+// WithoutUnrequestedWAL hides the stored WAL from a copy's plan, unless -restore has a time or +wal. A database then
+// comes from the same backup as its application's files.
 func WithoutUnrequestedWAL(in draft.Input) draft.Input {
-	if _, isTime := state.ParseBackupCutoffTime(in.Restore, in.Now); isTime {
+	_, hasWAL := cmdline.CutWAL(in.Restore)
+	if _, isTime := state.ParseBackupCutoffTime(in.Restore, in.Now); isTime || hasWAL {
 		return in
 	}
 	in.State = new(*in.State)

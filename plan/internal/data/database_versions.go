@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
@@ -74,10 +75,15 @@ func (p *Planner) programOfRunningServer(name, image string) string {
 
 // argumentForSameState returns the value of -restore that gives a source the same state as r does, including its WAL.
 func (p *Planner) argumentForSameState(r Restore, d RestoredSource) string {
-	if until := replayedUntil(p.replaysFor(r, d)); !until.IsZero() {
-		return state.TimeArgument(until)
+	backup := backupActuallyStoringSource(r.From.Backup, d.BackupRecord).ID
+	switch replays := p.replaysFor(r, d); {
+	case len(replays) == 0:
+		return backup
+	case replays[0].Target.IsZero():
+		return cmdline.WithWAL(backup)
+	default:
+		return state.TimeArgument(replays[0].Target)
 	}
-	return backupActuallyStoringSource(r.From.Backup, d.BackupRecord).ID
 }
 
 // onlyWithApplication returns the data that -only names, with an application in place of its source d.

@@ -113,6 +113,8 @@ func (p *Planner) RequireApprovalOfUndoneRestore(part string, b *state.Backup, n
 	if from, _, _ := strings.Cut(n.From, "@"); n.IsComplete && p.finder.ManifestOf(from, "") != nil {
 		if !n.ReplayTarget.IsZero() {
 			from = state.TimeArgument(n.ReplayTarget)
+		} else if n.HasReplayedAll {
+			from = cmdline.WithWAL(from)
 		}
 		hazard.Remedy = "Approve this. To repeat that restore afterwards: " + cmdline.PlanRestore(from, cmp.Or(n.ID, part)).String()
 	}

@@ -21,9 +21,9 @@ import (
 //   - An interrupted restore replays what its record says.
 //   - A time in -restore is the target. If the flags name the source, a time that can't be reached has been refused.
 //     Otherwise, as with -only=missing, the replay gets as close as the stored WAL does.
-//   - If requeen chooses the backup in order to bring lost data back or to make a copy, all stored WAL is replayed.
+//   - With +wal, or if requeen chooses the backup to bring lost data back or to make a copy, all stored WAL is replayed.
 //     If a restore has discarded that WAL and none has been stored since, the replay repeats that restore.
-//   - A backup that is named by its ID, or that is to undo later writes, gets none.
+//   - Otherwise a backup that is named by its ID, or that is to undo later writes, gets none.
 func (p *Planner) replaysFor(r Restore, d RestoredSource) (replays []document.Replay) {
 	planner, held := wal.Planner{Draft: p.Draft}, d.BackupRecord
 	backup := cmp.Or(held.Earlier, r.From.Backup.ID)
@@ -41,7 +41,7 @@ func (p *Planner) replaysFor(r Restore, d RestoredSource) (replays []document.Re
 		case !target.IsZero():
 			replaysToTarget = planner.Reaches(backup, held, database, target)
 			replaysAll = !all.StoredUntil.IsZero() && all.StoredUntil.Before(target)
-		case hasWAL && p.finder.ChoosesBackupAutomatically() && p.bringsLostDataBack(r, d):
+		case hasWAL && p.wantsAllStoredWAL(r, d):
 			replaysAll = true
 			if n := p.restoreToRepeat(backup, held); n != nil && !all.StoredUntil.IsZero() {
 				target = n.ReplayTarget
@@ -64,7 +64,12 @@ func (p *Planner) wantsLaterCommits(r Restore, d RestoredSource, database string
 		_, isRecorded := pending.ReplayTo[database]
 		return isRecorded
 	}
-	return !p.finder.RequestedTime().IsZero() || p.finder.ChoosesBackupAutomatically() && p.bringsLostDataBack(r, d)
+	return !p.finder.RequestedTime().IsZero() || p.wantsAllStoredWAL(r, d)
+}
+
+// wantsAllStoredWAL reports whether a request without a time asks for all stored commits of the databases in a source.
+func (p *Planner) wantsAllStoredWAL(r Restore, d RestoredSource) bool {
+	return p.finder.RequestsAllWAL() || p.finder.ChoosesBackupAutomatically() && p.bringsLostDataBack(r, d)
 }
 
 // continuedRestore returns the interrupted restore of a source that r finishes as it was planned, or nil.
@@ -134,12 +139,14 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 			}
 		case !replay.Target.IsZero() || p.In.Move.Stage != "" || wal.GoesElsewhere(held):
 		case r.From.Backup.IsUndo(): // The later WAL is that of the restore which this one undoes.
-		case fork != nil && p.wantsLaterCommits(r, d, database):
+		case fork != nil && p.wantsLaterCommits(r, d, database) && !p.finder.NamesBackupWithAllWAL():
 			planner.RequireApprovalOfBranch(database, restoredAt, fork)
 		case !unreachableUntil.IsZero() && p.wantsLaterCommits(r, d, database):
 			planner.RequireApprovalOfLostCommits(database, b.ID, restoredAt, unreachableUntil)
-		default:
-			planner.WarnOfNewerWAL(database, restoredAt, p.databasesWithWAL(r))
+		case replay.Database == "" && p.mayExpectStoredCommits(r, d) && planner.MayHaveCommitsAfter(b, held, database):
+			planner.RequireApprovalOfUnusedWAL(b, held, database, p.wantsLaterCommits(r, d, database))
+		case replay.Database == "" || !p.finder.NamesBackupWithAllWAL():
+			planner.WarnOfNewerWAL(b.ID, database, restoredAt, replay.Database != "")
 		}
 	}
 	until := replayedUntil(replays)
@@ -153,13 +160,13 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 	}
 }
 
-// databasesWithWAL returns the databases in r whose WAL is stored.
-func (p *Planner) databasesWithWAL(r Restore) (names []string) {
-	for _, d := range r.fileSources() {
-		backup := backupActuallyStoringSource(r.From.Backup, d.BackupRecord).ID
-		names = append(names, wal.Planner{Draft: p.Draft}.DatabasesIn(backup, d.BackupRecord)...)
+// mayExpectStoredCommits reports whether a request leaves open that its user wants all stored commits. A backup's ID
+// or a time rules that out, and so does the approval of an interrupted restore.
+func (p *Planner) mayExpectStoredCommits(r Restore, d RestoredSource) bool {
+	if p.continuedRestore(r, d.BackupRecord.ID()) != nil || !p.finder.RequestedTime().IsZero() {
+		return false
 	}
-	return names
+	return p.finder.ChoosesBackupAutomatically() || p.finder.RequestsAllWAL()
 }
 
 // usersOfOtherFiles returns the services, or else the applications, that share a source with its replayed databases and

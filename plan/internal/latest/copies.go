@@ -102,10 +102,13 @@ func (p *Finder) FillGapsFromOtherBackups(c *lineage.Candidate, isAutomatic bool
 	chooser := p.chooserAmong(backups.WithRunningEpoch(b.Epoch, b.ParentEpoch))
 	for i, d := range b.Data {
 		isUnread := d.Missing && d.Found
-		if !isUnread && (!isAutomatic || d.Image != nil) {
+		// With ID+wal, the stored WAL may continue only an older copy of a database.
+		needsBase := p.NamesBackupWithAllWAL() && p.getsAllStoredWAL(&b, d)
+		if !isUnread && !needsBase && (!isAutomatic || d.Image != nil) {
 			continue
 		}
 		q := p.queryForListedCopy(c, d, isAutomatic)
+		q.Replays = q.Replays || needsBase
 		point := chooser.Choose(q)
 		if isAutomatic && p.KeepsEarlierRestores() && p.isLost(q.Default.Backup, d) {
 			point = point.KeepingLastRestore()
@@ -171,13 +174,13 @@ func (p *Finder) queryForListedCopy(c *lineage.Candidate, d state.BackupData, is
 	return q
 }
 
-// getsAllStoredWAL reports whether the source d of a backup is a lost database, which may come from any base backup. No WAL
-// is replayed on a copy that replaces existing data, or that is to undo a loss of rows.
+// getsAllStoredWAL reports whether the source d of a backup is a database that may come from any base backup. Without
+// +wal, no WAL is replayed on a copy that replaces existing data, or that is to undo a loss of rows.
 func (p *Finder) getsAllStoredWAL(b *state.Backup, d state.BackupData) bool {
 	if !restorepoint.HasOnlyDatabase(&d) || !d.Missing && len(d.PostgreSQLPrimaries()) == 0 {
 		return false
 	}
-	if p.Purpose() == restorepoint.Recovery {
+	if p.requestsAllWAL || p.Purpose() == restorepoint.Recovery {
 		return true
 	}
 	return p.Cluster.Locator.PresenceOnHosts(b, d) == state.Absent && !p.Cluster.History.HasLostRowsSince(d.ID(), b.TakenAt)

@@ -29,24 +29,27 @@ type Finder struct {
 	sourceSelector lineage.Selector // sourceSelector selects backups for single sources, regardless of -only.
 	lastChoice     lineage.Choice   // lastChoice is the result of the most recent search for "latest".
 	timeRequest    timeRequest
+	requestsAllWAL bool // requestsAllWAL is set if -restore ends with +wal.
 	// requestedDatabases maps a source's ID to the services in that source whose databases -only names.
 	requestedDatabases map[string][]string
 	// requestedNodes maps a source's plain ID to the node that -only named with it as NAME@NODE.
 	requestedNodes map[string]string
 }
 
-// NewFinder returns the Finder of a draft. It rewrites the draft's input: a time in Restore becomes a backup's ID, and
-// the databases in Only and Exclude become the sources that hold them.
+// NewFinder returns the Finder of a draft. It rewrites the draft's input: Restore loses its +wal, a time in it becomes
+// a backup's ID, and the databases in Only and Exclude become the sources that hold them.
 func NewFinder(d *draft.Draft) *Finder {
 	p := &Finder{Draft: d, selector: d.Cluster.History.LatestSelector(d.Cluster.History.ObservedRepositories(), d.In.Now)}
 	p.sourceSelector = p.selector.ForSingleSources()
+	p.In.Restore, p.requestsAllWAL = cmdline.CutWAL(p.In.Restore)
 	p.limitSearchToRequestedTime()
 	p.dropRedundantNodeSuffixes()
 	only, exclude := p.In.Only, p.In.Exclude
 	p.In.Only, p.requestedDatabases = p.withDatabaseSources(p.In.Only)
 	p.In.Exclude, _ = p.withDatabaseSources(p.In.Exclude)
 	p.selector.PartialBackupFilter = func(b *state.Backup) bool { return b.HoldsParts(p.requestedPartNamesIn(b)) }
-	if p.In.Restore == "latest" && !p.FlagsSelectPart(selection.PartSwarm) {
+	// Like a recovery, a copy wants the original's newest state, and has no loss to undo.
+	if p.In.Restore == "latest" && !p.FlagsSelectPart(selection.PartSwarm) && !p.In.Config.IsCopy() {
 		p.selector.PostRestoreBackupFilter = p.requestsOnlyRestoredParts
 	}
 	p.resolveTimeToBackupID()
@@ -374,9 +377,12 @@ func (p *Finder) MissingIdentityMessage(repository string) string {
 const ProvideIdentityRemedy = "Put the identity file on this machine, " +
 	"and set identity in the repository block to its path. Then plan again."
 
-// RestoreCommand returns the plan command that repeats the current -only and -exclude with another backup. onto is the value
-// of -onto, or "" to omit that flag.
+// RestoreCommand returns the plan command that repeats the current +wal, -only and -exclude with another backup. onto is
+// the value of -onto, or "" to omit that flag.
 func (p *Finder) RestoreCommand(backup, onto string) string {
+	if p.requestsAllWAL {
+		backup = cmdline.WithWAL(backup)
+	}
 	return p.Offer(cmdline.PlanRestore(backup, p.In.Only...).Excluding(p.In.Exclude...).OntoNode(onto))
 }
 

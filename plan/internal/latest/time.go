@@ -111,10 +111,20 @@ func (p *Finder) requestsDatabaseInside(held state.BackupData) bool {
 // RequestedTime returns the time that -restore names, or the zero time if it names none.
 func (p *Finder) RequestedTime() time.Time { return p.timeRequest.target }
 
+// RequestsAllWAL reports whether -restore ends with +wal.
+func (p *Finder) RequestsAllWAL() bool { return p.requestsAllWAL }
+
+// NamesBackupWithAllWAL reports whether -restore is ID+wal. The ID then also decides between histories of a database.
+func (p *Finder) NamesBackupWithAllWAL() bool {
+	return p.requestsAllWAL && !p.ChoosesBackupAutomatically()
+}
+
 // ArgumentToRepeat returns the value of -restore that repeats the current restore from a backup. That is the backup's
 // ID, unless the ID would leave out WAL that the current restore may replay.
 func (p *Finder) ArgumentToRepeat(backup string) string {
 	switch {
+	case p.requestsAllWAL:
+		return cmdline.WithWAL(p.In.Restore)
 	case !cluster.StoresWAL(p.Cluster.Declared) || !p.ChoosesBackupAutomatically():
 		return backup
 	case p.RequestedTime().IsZero():

@@ -56,7 +56,7 @@ func (p *Planner) planRequestedDataRestore() {
 			About:  goal,
 			Reason: "No manager of the swarm is available, so the services that use the data can't be stopped.",
 			Remedy: "Recover the swarm first: requeen plan" + p.In.Advisor.OfferIfAccepted(
-				". Or restore the swarm together with its data: ", cmdline.PlanRestore(p.In.Restore)),
+				". Or restore the swarm together with its data: ", cmdline.PlanRestore(p.finder.ArgumentToRepeat(p.In.Restore))),
 		})
 		return
 	}

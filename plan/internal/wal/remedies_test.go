@@ -29,7 +29,7 @@ func TestRemedyForLostDataKeepsTheWAL(t *testing.T) {
 	}
 	later := running(nil)
 	later.Restore, later.Only = remedyOf(planWithBlock(t, recovery)), []string{"volume.pg"}
-	if replay, _ := onlyReplay(planWithBlock(t, later)); !replay.Target.Equal(ago(time.Hour)) {
+	if replay, _ := onlyReplay(planWithBlock(t, later)); !replay.Target.IsZero() || !replay.StoredUntil.Equal(ago(time.Hour)) {
 		t.Errorf("-restore=%s has the replay %+v", later.Restore, replay)
 	}
 	if restore := remedyOf(plantest.Protected(t, recovery, "")); restore != plantest.Aged(5*time.Hour).ID {
@@ -37,23 +37,24 @@ func TestRemedyForLostDataKeepsTheWAL(t *testing.T) {
 	}
 }
 
-func TestOneTimeMustServeAllLostDatabases(t *testing.T) {
+func TestRemedyGivesEachLostDatabaseItsOwnWAL(t *testing.T) {
 	const block = "  point_in_time { databases = [\"database.db\", \"database.wiki\"] }\n"
 	named := plantest.Aged(5 * time.Hour).ID
+	withWAL := cmdline.WithWAL(named)
 	for name, test := range map[string]struct {
 		wikiEndsEarlier time.Duration
 		edit            func(r *state.Repository, wiki *state.BackupData)
 		want            string
 	}{
-		"one run has stored both": {wikiEndsEarlier: 2 * time.Second, want: state.TimeArgument(ago(time.Hour + 2*time.Second))},
-		"one has stopped earlier": {wikiEndsEarlier: 30 * time.Minute, want: named},
-		"one has no WAL":          {edit: func(r *state.Repository, _ *state.BackupData) { r.WAL = r.WAL[:1] }, want: named},
+		"one run has stored both": {wikiEndsEarlier: 2 * time.Second, want: withWAL},
+		"one has stopped earlier": {wikiEndsEarlier: 30 * time.Minute, want: withWAL},
+		"one has no WAL":          {edit: func(r *state.Repository, _ *state.BackupData) { r.WAL = r.WAL[:1] }, want: withWAL},
 		"one is in an older backup": {
 			edit: func(r *state.Repository, wiki *state.BackupData) {
 				r.Backups[1].Data = append(r.Backups[1].Data, *wiki)
 				wiki.Missing = true
 			},
-			wikiEndsEarlier: time.Second, want: state.TimeArgument(ago(time.Hour + time.Second)),
+			wikiEndsEarlier: time.Second, want: withWAL,
 		},
 		"one has lost rows since": {
 			edit: func(r *state.Repository, wiki *state.BackupData) {
@@ -82,20 +83,23 @@ func TestOneTimeMustServeAllLostDatabases(t *testing.T) {
 }
 
 func TestRemedyFollowsARestoreToBeforeTheNewestBackup(t *testing.T) {
-	in := inputWith(t, running(func(st *state.State, _ *state.LocalDatabase) {
+	g := running(func(st *state.State, _ *state.LocalDatabase) {
 		forked := hourlyStream("b", 20*time.Hour, 0)
 		forked.Timeline, forked.History = 2, []state.WALFork{{Timeline: 1, At: positionAt(20 * time.Hour)}}
 		st.Repositories[0].WAL = append(st.Repositories[0].WAL, forked)
-	}), pointInTimeBlock)
-	got := cluster.Join(in.Config, in.State).History.RestoreArgumentForLostData(plantest.Aged(5*time.Hour).ID, "volume.pg")
-	if want := state.TimeArgument(ago(0)); got != want {
-		t.Errorf("the remedy has -restore=%s, want the end of the new timeline, %s", got, want)
+	})
+	in := inputWith(t, g, pointInTimeBlock)
+	g.Restore = cluster.Join(in.Config, in.State).History.RestoreArgumentForLostData(plantest.Aged(5*time.Hour).ID, "volume.pg")
+	g.Only = []string{"volume.pg"}
+	replay, backup := onlyReplay(planWithBlock(t, g))
+	if !replay.StoredUntil.Equal(ago(0)) || backup != plantest.Aged(29*time.Hour).ID {
+		t.Errorf("-restore=%s has the replay %+v on backup %q, want the end of the new timeline", g.Restore, replay, backup)
 	}
 }
 
 func TestRestoreOfLostDataKeepsItsScope(t *testing.T) {
-	named, end := plantest.Aged(5*time.Hour).ID, state.TimeArgument(ago(time.Hour))
-	for isLeftBehind, want := range map[bool]string{false: end, true: named} {
+	named := plantest.Aged(5 * time.Hour).ID
+	for isLeftBehind, want := range map[bool]string{false: cmdline.WithWAL(named), true: named} {
 		in := inputWith(t, running(func(st *state.State, _ *state.LocalDatabase) {
 			st.Repositories[0].Backups[0].Data[0].IsLeftBehind = isLeftBehind
 		}), pointInTimeBlock)

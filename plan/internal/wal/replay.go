@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -114,12 +115,21 @@ func (p Planner) Describe(replay document.Replay, backup string, held state.Back
 		p.inBothZones(replay.StoredUntil.Truncate(time.Second)), words.Span(p.In.Now.Sub(replay.StoredUntil)))
 }
 
-// restoreCommand returns the command that plans the restore of a database to a time. all lists the databases with
-// stored WAL that the current restore includes. The command keeps the user's -only, unless the WAL of another of them
-// does not reach that time.
-func (p Planner) restoreCommand(database string, at time.Time, all []string) string {
+// restoreCommand returns the command that plans the restore of a database, with the user's -only and -exclude.
+func (p Planner) restoreCommand(argument, database string) string {
+	only := p.OnlyAsTyped()
+	if len(only) == 0 {
+		return p.OfferParts(argument, state.DatabaseIDPrefix+"."+database)
+	}
+	return p.Offer(cmdline.PlanRestore(argument, only...).Excluding(p.In.Exclude...))
+}
+
+// timeCommand returns the command that plans the restore of a database to a time. all lists the databases with stored
+// WAL that the current restore includes. The command keeps the user's -only, unless the WAL of another of them does not
+// reach that time.
+func (p Planner) timeCommand(database string, at time.Time, all []string) string {
 	ends := lists.Map(all, func(name string) (end time.Time) {
-		for _, w := range p.archiveOf(name).Windows() {
+		for _, w := range p.archiveOf(name).SelectableWindows() {
 			if w.Contains(at) {
 				return at
 			} else if w.To.Before(at) {
@@ -182,36 +192,11 @@ func (p Planner) RequireApprovalOfBranch(database string, restoredAt time.Time, 
 	p.Plan.Hazards = append(p.Plan.Hazards, hazard)
 }
 
-// WarnOfNewerWAL adds a hazard if a database has stored WAL from after the time to which the plan restores it. all lists
-// the databases with stored WAL that the plan restores.
-func (p Planner) WarnOfNewerWAL(database string, restoredAt time.Time, all []string) {
-	archive := p.archiveOf(database)
-	hazard := document.Hazard{Code: diag.NewerWALUnused}
-	windows := archive.Windows()
-	switch last := len(windows) - 1; {
-	case last >= 0 && windows[last].To.After(restoredAt):
-		hazard.Text = fmt.Sprintf("%s is restored as of %s, but could be restored to any time up to %s.",
-			database, words.Second(restoredAt.UTC()), words.Second(windows[last].To.UTC()))
-		hazard.Remedy = "To restore it to that time: " + p.restoreCommand(database, windows[last].To, all)
-	case archive.StoredUntil().After(restoredAt):
-		hazard.Text = fmt.Sprintf("%s is restored as of %s. Its later WAL follows a gap, and can't be replayed.",
-			database, words.Second(restoredAt.UTC()))
-		hazard.Remedy = "If its former data still exists, keep that instead."
-	case len(archive.Unlisted) > 0:
-		hazard.Text = fmt.Sprintf("Repository %s can't be read now, and may have newer WAL of %s.",
-			words.List(words.Quoted(archive.Unlisted)), database)
-		hazard.Remedy = "To use that WAL, make the repository readable, and then plan again."
-	default:
-		return
-	}
-	p.Plan.Hazards = append(p.Plan.Hazards, hazard)
-}
-
 // RefuseTime returns the refusal to restore a database to a time that no backup reaches. byID is the command that
 // restores the last backup before that time instead, or "". all lists the requested databases with stored WAL.
 func (p Planner) RefuseTime(goal cluster.Goal, database string, target time.Time, byID string, all []string) cluster.Unmet {
 	archive := p.ReachableArchive(database)
-	windows := archive.Windows()
+	windows := archive.SelectableWindows()
 	spans := lists.Map(windows, func(w walchain.Window) string {
 		return "from " + words.Second(w.From.UTC()) + " to " + words.Second(w.To.UTC())
 	})
@@ -237,7 +222,7 @@ func (p Planner) RefuseTime(goal cluster.Goal, database string, target time.Time
 	for _, w := range slices.Backward(windows) {
 		if w.To.Before(target) && !target.After(p.In.Now) {
 			remedies = append(remedies, "To restore it to the last possible time before that: "+
-				p.restoreCommand(database, w.To, all))
+				p.timeCommand(database, w.To, all))
 			break
 		}
 	}

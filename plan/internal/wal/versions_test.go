@@ -55,7 +55,7 @@ func TestAdviceOnNewerWALKeepsTheScope(t *testing.T) {
 		g := running(nil)
 		g.Restore, g.Only = plantest.Aged(5*time.Hour).ID, []string{only}
 		text := plantest.AllWords(planWithBlock(t, g))
-		if want := "-restore=" + state.TimeArgument(ago(time.Hour)) + " -only=" + only; !strings.Contains(text, want) {
+		if want := "-restore=" + g.Restore + "+wal -only=" + only; !strings.Contains(text, want) {
 			t.Errorf("the plan lacks %q:\n%s", want, text)
 		}
 	}

@@ -191,7 +191,7 @@ func TestRestoreByIDReplaysNothing(t *testing.T) {
 	g := running(nil)
 	g.Restore, g.Only = plantest.Aged(5*time.Hour).ID, []string{"volume.pg"}
 	p := planWithBlock(t, g)
-	if _, backup := onlyReplay(p); backup != "" || !plantest.Warns(p, diag.NewerWALUnused, "could be restored") {
+	if _, backup := onlyReplay(p); backup != "" || !plantest.Warns(p, diag.NewerWALUnused, "without the commits") {
 		t.Errorf("%s\n%s", plantest.AllWords(p), plantest.UnmetText(p))
 	}
 }

@@ -118,7 +118,8 @@ func (w Wish) Same(c Cut) bool {
 			return false
 		}
 		if of == w.Restore {
-			return of != Latest || c.Plan.Replaced(c.Intended) || len(document.CodesNeedingApproval(c.Plan)) == 0
+			backup, _ := cmdline.CutWAL(of)
+			return backup != Latest || c.Plan.Replaced(c.Intended) || len(document.CodesNeedingApproval(c.Plan)) == 0
 		}
 		return w.ofBackup(c.Plan)
 	}
@@ -245,7 +246,8 @@ func (w Wish) ofSwarm(p *document.Plan) bool {
 			return false
 		}
 	}
-	if w.Restore == Latest {
+	if wanted, _ := cmdline.CutWAL(w.Restore); wanted == Latest { // A recovery of the latest backup replays all WAL anyway.
+		of, _ = cmdline.CutWAL(of)
 		return of == "" || of == Latest
 	}
 	return of == w.Restore || state.NamesBackup(w.Restore, p.Recovery.Backup)

@@ -128,7 +128,12 @@ func (r Request) observeOptions(cfg *schema.Config) observe.Options {
 
 // ValidateFlags returns an error for flags that are malformed, or can't be combined. noLock is set for -lock=false.
 func (r Request) ValidateFlags(noLock bool) error {
-	if err := catalog.CheckLatest(r.Restore, cmdline.StoredBackupPrefix); err != nil {
+	backup, hasWAL := cmdline.CutWAL(r.Restore)
+	if _, isTime := state.ParseBackupCutoffTime(backup, time.Time{}); hasWAL && (isTime || len(r.Files) > 0) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "+wal can't be used with a time, or with -files",
+			Detail: "A time replays the WAL up to that time, and single files get no WAL.", Remedy: "leave out +wal"}
+	}
+	if err := catalog.CheckLatest(backup, cmdline.StoredBackupPrefix); err != nil {
 		return err
 	}
 	if err := cmp.Or(r.validateFilesFlag(), r.checkRenames(), r.checkPartNames(), r.checkPartCombination()); err != nil {

@@ -1,0 +1,117 @@
+package wal
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/cmdline"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/walchain"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// This file reports the stored WAL that a restore does not replay.
+
+// MayHaveCommitsAfter reports whether commits may be stored that a database's copy in a backup's source lacks. The runs
+// of an idle server store no segments, and so no commits.
+func (p Planner) MayHaveCommitsAfter(b *state.Backup, held state.BackupData, database string) bool {
+	archive := p.archiveOf(database)
+	if len(archive.Unlisted) > 0 {
+		return true
+	}
+	base, isBase := walchain.BaseIn(b.ID, held, database)
+	if !isBase {
+		return archive.StoredUntil().After(b.TakenAt)
+	}
+	route, hasRoute := archive.RouteTo(base, time.Time{})
+	if hasRoute && !archive.StoredUntil().After(route.To) {
+		return route.End() > base.End
+	}
+	return archive.StoredUntil().After(base.EndedAt)
+}
+
+// RequireApprovalOfUnusedWAL adds the hazard that a database gets only its copy in a backup, although the user has named
+// neither that backup alone nor a time. isWanted is set if the request asks for the stored commits.
+func (p Planner) RequireApprovalOfUnusedWAL(b *state.Backup, held state.BackupData, database string, isWanted bool) {
+	base, _ := walchain.BaseIn(b.ID, held, database)
+	restoredAt := b.TakenAt
+	if !base.EndedAt.IsZero() && base.EndedAt.Before(restoredAt) {
+		restoredAt = base.EndedAt
+	}
+	hazard, canReplay := p.unusedWALHazard(database, restoredAt)
+	if hazard.Text == "" {
+		return
+	}
+	hazard.Code = diag.OlderCopyUsed
+	backupAlone := "To give up those commits, approve this, or name the backup: " + p.restoreCommand(b.ID, database)
+	switch {
+	case !canReplay:
+		hazard.Remedy += " " + backupAlone
+	case isWanted:
+		hazard.Text += " That WAL can't be replayed on this copy."
+		hazard.Remedy = backupAlone + ". To restore it to that time: " + p.endOfWALCommand(database)
+	case p.Cluster.History.HasLostRowsSince(held.ID(), b.TakenAt):
+		hazard.Text += " A later backup has found that it has lost rows, which a replay of all stored WAL loses again."
+		hazard.Remedy = backupAlone + ". To restore every stored commit: " +
+			p.restoreCommand(cmdline.WithWAL(cmdline.Latest), database) +
+			". To find the time before the loss: requeen backup history " + words.Argument(database)
+	default:
+		hazard.Remedy = backupAlone + ". To restore every stored commit, as after a broken disk: " +
+			p.restoreCommand(cmdline.WithWAL(cmdline.Latest), database)
+	}
+	p.Plan.Hazards = append(p.Plan.Hazards, hazard)
+}
+
+// WarnOfNewerWAL adds a hazard if a database has stored WAL from after the time to which the plan restores it from a
+// backup. isReplayed is set if that copy already gets all the WAL that continues it.
+func (p Planner) WarnOfNewerWAL(backup, database string, restoredAt time.Time, isReplayed bool) {
+	hazard, canReplay := p.unusedWALHazard(database, restoredAt)
+	switch {
+	case hazard.Text == "":
+		return
+	case canReplay && isReplayed:
+		hazard.Remedy = "To restore it to that time: " + p.endOfWALCommand(database)
+	case canReplay:
+		hazard.Remedy = "To restore every stored commit: " + p.restoreCommand(cmdline.WithWAL(backup), database)
+	}
+	p.Plan.Hazards = append(p.Plan.Hazards, hazard)
+}
+
+// unusedWALHazard describes the WAL that a database has stored after a time, and reports whether any of it can be
+// replayed. Only if none can does the hazard have a remedy. It has no text if there is no such WAL.
+func (p Planner) unusedWALHazard(database string, restoredAt time.Time) (_ document.Hazard, canReplay bool) {
+	archive := p.archiveOf(database)
+	hazard := document.Hazard{Code: diag.NewerWALUnused}
+	switch end := p.endOfWindows(database); {
+	case end.After(restoredAt):
+		canReplay = true
+		hazard.Text = fmt.Sprintf("%s is restored as of %s, without the commits that are stored up to %s.",
+			database, words.Second(restoredAt.UTC()), words.Second(end.UTC()))
+	case archive.StoredUntil().After(restoredAt):
+		hazard.Text = fmt.Sprintf("%s is restored as of %s. Its later WAL follows a gap, and can't be replayed.",
+			database, words.Second(restoredAt.UTC()))
+		hazard.Remedy = "If its former data still exists, keep that instead."
+	case len(archive.Unlisted) > 0:
+		hazard.Text = fmt.Sprintf("Repository %s can't be read now, and may have newer WAL of %s.",
+			words.List(words.Quoted(archive.Unlisted)), database)
+		hazard.Remedy = "To use that WAL, make the repository readable, and then plan again."
+	}
+	return hazard, canReplay
+}
+
+// endOfWindows returns the last time to which a database can be restored, or the zero time.
+func (p Planner) endOfWindows(database string) time.Time {
+	windows := p.archiveOf(database).Windows()
+	if len(windows) == 0 {
+		return time.Time{}
+	}
+	return windows[len(windows)-1].To
+}
+
+// endOfWALCommand returns the command that restores a database alone to the last possible time, from whichever backup
+// leads there.
+func (p Planner) endOfWALCommand(database string) string {
+	return p.OfferParts(state.TimeArgument(p.endOfWindows(database)), state.DatabaseIDPrefix+"."+database)
+}
