@@ -187,8 +187,8 @@ func (p *planner) openableHazards() {
 		}
 	}
 	for _, r := range p.Cluster.Declared.Repositories {
-		if node := p.In.Here.IdentityOn[r.Name]; node != "" {
-			p.AddHazard(diag.IdentityOnNode, 0, node, "The identity of repository %q is on this machine, which is node %s of the swarm", r.Name, node)
+		if nodes := cluster.NodesWithOnlyIdentity(p.Cluster.Declared, p.Cluster.Observed, r.Name); len(nodes) > 0 {
+			p.AddHazard(diag.IdentityOnNode, 0, nodes[0], "The only known key to repository %q is on %s", r.Name, words.List(nodes))
 		}
 		if keys := p.In.Here.OpensNone[r.Name]; len(keys) > 0 {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NeverOpened,

@@ -193,6 +193,8 @@ type Repository struct {
 	SignKeyFile string
 	SignKey     Secret
 	Range       diag.Range
+	// IdentityHasCopy is the user's statement that the identity is also kept outside the swarm.
+	IdentityHasCopy bool `json:",omitempty"`
 	// SurvivesHostLoss is the user's statement that the backups outlive the node on which the repository seems to be.
 	SurvivesHostLoss bool `json:",omitempty"`
 	// AsOf is set by the flag -as-of, and by no file: the repository is read as it was, and not written to.

@@ -29,6 +29,9 @@ var repositorySpec = &blockSpec{
 		{name: "plaintext", typ: "bool", def: "false", doc: "Stores backups unencrypted. Anyone who can read the repository then has the swarm's keys and secrets."},
 		{name: "identity", typ: "path", def: "none", secret: true, doc: "The file with the private key that decrypts the backups. The path is relative to the configuration's directory. You need it only to read and restore backups. If it comes from an `env()` that is not set, it is treated as omitted.",
 			misuse: []string{"the key itself", "a path that begins with `~`"}},
+		{name: "identity_has_copy", typ: "bool", def: "false",
+			doc: "Declares that you keep a copy of the identity outside the swarm. Otherwise an application is [at " +
+				"risk](../how-to/keys.md#keep-a-copy-of-the-identity) while the identity is only on the node with its data."},
 		{name: "survives_host_loss", typ: "bool", def: "false",
 			doc: "Declares that the backups outlive the node that has the repository, for example because another " +
 				"program copies them away. Otherwise an application is [at " +
@@ -58,6 +61,7 @@ func (l *loader) readRepositories() {
 		}
 		l.readRecipients(c, &r)
 		r.Identity, r.IsIdentityUnset = l.readIdentity(c)
+		r.IdentityHasCopy = l.bool(c, "identity_has_copy", scope{}).val
 		r.SurvivesHostLoss = l.bool(c, "survives_host_loss", scope{}).val
 		l.readSigning(c, &r)
 		l.cfg.Repositories = append(l.cfg.Repositories, r)

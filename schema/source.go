@@ -172,6 +172,9 @@ func (w *sourceWriter) repository(r *Repository) {
 		w.line("plaintext", "true")
 	}
 	w.text("identity", r.Identity)
+	if r.IdentityHasCopy {
+		w.line("identity_has_copy", "true")
+	}
 	if r.SurvivesHostLoss {
 		w.line("survives_host_loss", "true")
 	}

@@ -39,14 +39,21 @@ func (r *Repository) ListWithAbsences(ctx context.Context) ([]state.Backup, []st
 	return list, r.parseAbsenceRecords(objects), err
 }
 
-// ListWithNotes is ListWithAbsences, and also returns the notes on restores.
-func (r *Repository) ListWithNotes(ctx context.Context) ([]state.Backup, []state.Absence, []state.RestoreNote, error) {
+// Notes are what a repository records about a cluster beside its backups.
+type Notes struct {
+	Absences   []state.Absence
+	Restores   []state.RestoreNote
+	KeyHolders []state.KeyHolder
+}
+
+// ListWithNotes is List, and also returns the repository's notes.
+func (r *Repository) ListWithNotes(ctx context.Context) ([]state.Backup, Notes, error) {
 	list, objects, err := r.listBackups(ctx)
-	var restores []state.RestoreNote
+	notes := Notes{Absences: r.parseAbsenceRecords(objects), KeyHolders: r.parseKeyHolders(objects)}
 	for _, file := range r.readRestoreNotes(ctx, objects) {
-		restores = append(restores, file.notes...)
+		notes.Restores = append(notes.Restores, file.notes...)
 	}
-	return list, r.parseAbsenceRecords(objects), restores, err
+	return list, notes, err
 }
 
 // listBackups returns the backups, and all of the cluster's objects.

@@ -2,6 +2,7 @@ package repository
 
 import (
 	"context"
+	"time"
 
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/store"
@@ -22,4 +23,19 @@ func (r *Repository) ProbeDeletionProtection(ctx context.Context) state.Safety {
 		return state.Safety{Result: state.SafetyUnknown}
 	}
 	return prober.ProbeSafety(ctx, r.cluster+"/.requeen-versions", r.cluster+"/", r.cluster+layout.ResticDirSuffix+"/")
+}
+
+// safetyProbeTimeout limits ProbeCredentials.
+const safetyProbeTimeout = 30 * time.Second
+
+// ProbeCredentials opens a repository, and returns the result of its ProbeDeletionProtection.
+func ProbeCredentials(ctx context.Context, opts Options) state.Safety {
+	ctx, cancel := context.WithTimeout(ctx, safetyProbeTimeout)
+	defer cancel()
+	r, err := Open(ctx, opts)
+	if err != nil {
+		return state.Safety{Result: state.SafetyUnknown, Reason: "the repository could not be opened", IsTransient: true}
+	}
+	defer func() { _ = r.Close() }() // there are no pending writes
+	return r.ProbeDeletionProtection(ctx)
 }

@@ -33,6 +33,10 @@ type Repository struct {
 	WALProblem *Problem `json:"wal_problem,omitempty"`
 	// Restores are its notes on restores.
 	Restores []RestoreNote `json:"restores,omitempty"`
+	// IdentityOnlyOn names the nodes that have its identity, if no other machine is known to have it.
+	IdentityOnlyOn []string `json:"identity_only_on,omitempty"`
+	// KeyHolders are its notes on the machines that have decrypted a backup. They are in no file.
+	KeyHolders []KeyHolder `json:"-"`
 	// Usage is nil where it was not measured. No plan needs it, so it is in no file.
 	Usage *Usage `json:"-"`
 	// Proofs are the results of the applications' drills. They are in no file either.

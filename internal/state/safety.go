@@ -21,4 +21,18 @@ type Safety struct {
 	// IsTransient reports that the probe failed or got no clear answer, so this result does not count as a change from
 	// the previous one.
 	IsTransient bool `json:"-"`
+	// CanDeleteVersions reports that the bucket keeps old versions, and that the credentials may delete them.
+	CanDeleteVersions bool `json:"-"`
+}
+
+// RiskToVersions returns a clause on why the credentials may undo a bucket's protection, or "" if they can't, or the
+// bucket has none.
+func (s Safety) RiskToVersions() string {
+	switch {
+	case s.CanDeleteVersions:
+		return "can permanently delete its backups, including their old versions"
+	case s.IsTransient:
+		return "may be able to delete the old versions of its backups (" + s.Reason + ")"
+	}
+	return ""
 }

@@ -16,6 +16,9 @@ type Credentials struct {
 	// Checksum is a 16-bit checksum of the credentials in the shell that made the plan. A shell with other credentials
 	// can't apply the step. It is absent if any shell may, or if the plan was made from an observation file.
 	Checksum string `json:"checksum,omitempty"`
+	// MustKeepVersions reports that the schedule gets its first credentials for a bucket without an approval. The step
+	// fails if they can delete old versions there.
+	MustKeepVersions bool `json:"must_keep_versions,omitempty"`
 }
 
 // CredentialChanges returns what the step does with installed credentials, which is the zero value if there are none.

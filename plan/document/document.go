@@ -103,6 +103,8 @@ type Plan struct {
 	Fingerprint    Fingerprint `json:"fingerprint"`
 	// Opens is the backup that has to be opened before more can be planned; nil where none has.
 	Opens *BackupAt `json:"-"`
+	// UntestedKeys names the buckets in which this machine's credentials are to be tested, because a schedule gets them.
+	UntestedKeys []string `json:"-"`
 	// OwnedQueries have to be answered before paths inside shared directories can be restored.
 	OwnedQueries []state.OwnedQuery `json:"-"`
 	// Picture is for the eyes only; nil in plans of before there was one.

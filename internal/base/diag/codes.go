@@ -366,10 +366,10 @@ var codes = []Code{
 		"If the backup was signed with an earlier key, add that key to verify_key. If it was made before you set " +
 			"verify_key, unset verify_key to use it. Otherwise find out who writes to the repository."},
 	{IdentityOnNode, Hazard, "The key that decrypts the backups is on a node",
-		"The key (identity) that decrypts the backups is stored on one of the swarm's hosts. If you lose that host, " +
-			"you may lose the key too. Anyone who breaks into the host can also read the backups.",
-		"Keep a copy of the key outside the swarm. Then run requeen from another machine, or add a recipient whose " +
-			"key is stored elsewhere."},
+		"The key (identity) that decrypts the backups is only known to be on the swarm's hosts. If it is lost with " +
+			"them, no backup can be restored. Applications with data on such a host are at risk.",
+		"Copy the key to a machine outside the swarm, and run requeen backup verify latest there. Or keep a copy in " +
+			"another safe place, and set identity_has_copy = true in the repository block."},
 	{UnlockKeyNowhere, Hazard, "The unlock key is not stored anywhere else",
 		"The swarm is auto-locked. As far as requeen can tell, only the running managers know the unlock key. If all " +
 			"of them stop, the swarm can't be unlocked and no backup can be restored.",
@@ -732,7 +732,8 @@ var codes = []Code{
 		"Check that the storage is available and allows access, then try again. If a lifecycle rule moves backups to " +
 			"cold storage, exclude manifest.json from that rule."},
 	{CredentialsReplaced, Destructive, "A schedule's storage credentials are replaced",
-		"The schedule gets the storage credentials of the shell that runs apply, in place of those that are in use. " +
+		"The schedule gets the storage credentials of the shell that runs apply, in place of those that are in use, " +
+			"or it gets its first ones and they may destroy a bucket's old versions. " +
 			"Anyone who breaks into the schedule's host can use them, so they must not be an administrator's.",
 		"Check that this shell has the credentials that are meant for the server, and approve this code."},
 	{CredentialsKept, Notice, "A schedule keeps its storage credentials",
@@ -1144,7 +1145,7 @@ var codes = []Code{
 		"Check the application afterwards. To restore everything as of one backup, name its ID in -restore."},
 	{NewerWALUnused, Hazard, "A restore does not use the newest stored WAL",
 		"The database could be restored to a later time than this plan does.",
-		"To restore to a later time, name it in -restore."},
+		"To restore every stored commit, add +wal to the value of -restore. Or name a time."},
 	{KeyNotDelivered, Refusal, "The new unlock key was not delivered",
 		"The swarm has a new unlock key, but only its running managers know it. If all of them stop now, the swarm " +
 			"can't be unlocked.",

@@ -60,8 +60,12 @@ func (s *Commands) VerifyBackup(ctx context.Context, id, level, on string, readA
 	}
 	unrecorded := ""
 	opened := done.Level != state.LevelObjects && !b.PlainStored
-	if err := repo.RecordChecked(ctx, b.ID, done.Level, opened, s.Now()); err != nil {
-		unrecorded = err.Error()
+	failure := repo.RecordChecked(ctx, b.ID, done.Level, opened, s.Now())
+	if failure == nil && opened {
+		failure = repo.NoteKeyHolder(ctx, b)
+	}
+	if failure != nil {
+		unrecorded = failure.Error()
 	} else if done.Drill != nil {
 		unrecorded = open.RecordDrillWithBackupCopies(ctx, repo, b, *done.Drill)
 	}

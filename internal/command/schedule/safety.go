@@ -11,7 +11,6 @@ import (
 
 	"github.com/requeen/requeen/internal/base/atomicfile"
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
@@ -40,13 +39,7 @@ func (s *Runner) ProbeSafety(ctx context.Context, cfg *schema.Config, name strin
 	if known := status.DeletionSafetyFromURLScheme(declared.URL); known != nil {
 		return *known
 	}
-	ctx, cancel := context.WithTimeout(ctx, catalog.WriteProbeTimeout)
-	defer cancel()
-	result := state.Safety{Result: state.SafetyUnknown, Reason: "the repository could not be opened", IsTransient: true}
-	if r, err := repository.Open(ctx, s.RepositoryOptions(cfg, declared, "")); err == nil {
-		result = r.ProbeDeletionProtection(ctx)
-		_ = r.Close() // there are no pending writes
-	}
+	result := repository.ProbeCredentials(ctx, s.RepositoryOptions(cfg, declared, ""))
 	result.CheckedAt = s.Now().UTC().Truncate(time.Second)
 	return result
 }

@@ -76,6 +76,9 @@ func TestProtectedSurvivesItsHost(t *testing.T) {
 	s.requeen(2, "status", diag.BackupsOnDataHost, diag.StoreUnsupported)
 
 	s.replace(`repository "backups" {`, "repository \"backups\" {\n  survives_host_loss = true")
+	s.requeen(2, "status", "keys", "no backup can be decrypted", diag.IdentityOnNode)
+	s.requeen(0, "status -if-lost", diag.IdentityOnNode)
+	s.replace(`repository "backups" {`, "repository \"backups\" {\n  identity_has_copy = true")
 	s.requeen(2, "status", "search is at risk", `exclude = ["volume.index"]`)
 	s.replace("  applications {}\n", "  applications {\n    exclude = [\"volume.index\"]\n    images = \"local\"\n  }\n")
 	s.requeen(0, "apply -auto-approve -backup", "3 protected")
@@ -93,11 +96,20 @@ func TestProtectedSurvivesItsHost(t *testing.T) {
 	s.requeen(0, "status")
 
 	// A share needs no statement.
-	stop, err := s.lab.MountShare(s.ctx, "m1", t.TempDir(), "/srv/nas", say)
+	share := t.TempDir()
+	stop, err := s.lab.MountShare(s.ctx, "m1", share, "/srv/nas", say)
 	must(t, err)
 	defer stop()
 	s.replace("survives_host_loss = true", "")
 	s.replace("file:///var/backups/requeen", "file:///srv/nas/requeen")
 	s.requeen(0, "apply -auto-approve", "3 protected")
+	s.requeen(0, "status")
+
+	// Nor does a key that another machine has used.
+	s.replace("identity_has_copy = true", "")
+	s.requeen(2, "status", diag.IdentityOnNode)
+	s.does("backup", "get", "-config", "-out", "laptop", "-url", "file://"+share+"/requeen",
+		"-identity", s.lab.Disk("m1", "here/identity.txt"))
+	s.does("-chdir=laptop", "backup", "verify", "latest")
 	s.requeen(0, "status")
 }

@@ -26,7 +26,14 @@ func TestScheduleCredentials(t *testing.T) {
 	s.initWithSchedule(bucket.URL())
 	// Without a key, the host would ask the metadata service for one.
 	s.replaceInConfig(`environment += \[`, `environment = ["AWS_EC2_METADATA_DISABLED", `)
-	s.applies(0)
+	reviewed := filepath.Join(t.TempDir(), "first.plan")
+	s.does("plan", "-out", reviewed)
+	s.env = append(s.env, objectstore.AdminKey.Env()...)
+	s.refuses([]string{"RQ518", "can permanently delete"}, "apply", "-auto-approve")
+	s.refuses([]string{"RQ518", "was not installed"}, "apply", reviewed)
+	s.noSchedule("m1")
+	s.env = append(s.env, objectstore.ServerKey.Env()...)
+	s.does("apply", "-auto-approve")
 	hasKey := func(node string, key objectstore.Key) {
 		t.Helper()
 		if have := s.on(node, "cat "+scheduleValues+"AWS_ACCESS_KEY_ID "+scheduleValues+"AWS_SECRET_ACCESS_KEY"); have != key.ID+key.Secret {

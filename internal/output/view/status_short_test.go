@@ -11,17 +11,17 @@ import (
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
 
 // drilledServer is goodServer after a drill of each application. Its identity is on a node.
 func drilledServer(t *testing.T, change func(*state.State)) *status.Report {
 	t.Helper()
-	in := status.Input{Thresholds: status.Defaults(), Here: plan.Here{IdentityOn: map[string]string{"local": "m1"}}}
+	in := status.Input{Thresholds: status.Defaults()}
 	report(t, "fresh", func(cfg *schema.Config, st *state.State) { in.Config, in.State, in.Now = cfg, st, st.ObservedAt })
 	goodServer(in.Config, in.State)
 	repository := &in.State.Repositories[0]
+	repository.IdentityOnlyOn = []string{"m1"}
 	for _, a := range in.State.Swarm.Applications {
 		repository.Proofs = append(repository.Proofs, state.Proof{Application: a.Stack, At: in.Now.Add(-5 * time.Hour), Result: state.ProofPassed})
 	}

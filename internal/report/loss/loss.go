@@ -188,7 +188,10 @@ func (s *lossPredictor) recordReplicatedDatabases(l *document.Loss) (replicated 
 func (s *lossPredictor) recordDataLoss(l *document.Loss, replicated []string) {
 	sources, needs := s.sourceProtections, s.needs
 	st := s.stateWithoutRepositoriesOn(l.Nodes)
-	if slices.ContainsFunc(st.Repositories, func(r state.Repository) bool { return r.Problem == repositoryLostWithHost }) {
+	isLost := func(r state.Repository) bool {
+		return r.Problem == repositoryLostWithHost || r.Problem == identityLostWithHost
+	}
+	if slices.ContainsFunc(st.Repositories, isLost) {
 		without := newLossPredictor(plan.Input{Config: s.in.Config, State: st, Now: s.in.Now})
 		sources, needs = without.sourceProtections, without.needs
 	}
@@ -223,16 +226,22 @@ func lowerDataAsOf(l *document.Loss, to time.Time) {
 	}
 }
 
-var repositoryLostWithHost = &state.Problem{Text: "it is stored on a lost host"}
+var (
+	repositoryLostWithHost = &state.Problem{Text: "it is stored on a lost host"}
+	identityLostWithHost   = &state.Problem{Text: "the only known key to it is on a lost host"}
+)
 
-// stateWithoutRepositoriesOn returns a copy of the observation in which the repositories hosted on the named nodes are
-// unreadable.
+// stateWithoutRepositoriesOn returns a copy of the observation in which a repository is unreadable if the named nodes
+// have its files or its only identity.
 func (s *lossPredictor) stateWithoutRepositoriesOn(nodes []string) *state.State {
 	st := *s.in.State
 	st.Repositories = lists.Map(st.Repositories, func(r state.Repository) state.Repository {
 		isLostWith := func(node string) bool { return s.repositoryHosts.IsLostWith(r.Name, node) }
 		if r.Lock = nil; slices.ContainsFunc(nodes, isLostWith) {
 			return state.Repository{Name: r.Name, URL: r.URL, Looked: state.Absent, Problem: repositoryLostWithHost}
+		}
+		if cluster.IsIdentityLostWith(s.in.Config, s.in.State, r.Name, nodes...) {
+			return state.Repository{Name: r.Name, URL: r.URL, Looked: state.Absent, Problem: identityLostWithHost}
 		}
 		return r
 	})

@@ -127,6 +127,8 @@ func TestRows(t *testing.T) {
 		"the repository is on a node": {func(team) {}, "m2", []string{"m2 works wiki stops no backup of volume.wiki refused", "shop stops up to 1 h a new host"}},
 		"it is declared to survive": {func(w team) { w.Config.Repositories[0].SurvivesHostLoss = true }, "m2",
 			[]string{"m2 works wiki stops up to 1 h a new host\n"}},
+		"the only key is on a node": {func(w team) { w.State.Repositories[0].IdentityOnlyOn = []string{"m2"} }, "",
+			[]string{"m2 works wiki stops no backup of volume.wiki refused RQ118", "shop stops up to 1 h a new host"}},
 		"a node serves the bucket": {func(w team) {
 			w.Config.Repositories[0].URL = "s3://b/p?endpoint=http://" + w.State.Host("m2").Address + ":9000"
 		}, "",

@@ -42,6 +42,11 @@ func (s *lossPredictor) planRecovery(l hostLossScenario) document.Loss {
 		}
 	}
 	l.Obstacle = withoutSimulatedHostnames(l.Obstacle, l.Nodes)
+	keyless := lists.Find(in.State.Repositories, func(r state.Repository) bool { return r.Problem == identityLostWithHost })
+	if keyless.Name != "" && (l.Refused || len(l.Unsaved) > 0) {
+		l.Obstacle = &cluster.Unmet{Code: diag.IdentityOnNode, Fails: true, Remedy: cluster.CopyIdentityRemedy(keyless.Name),
+			Reason: fmt.Sprintf("The only known key to repository %q is lost too, so no backup in it can be decrypted.", keyless.Name)}
+	}
 	return l.Loss
 }
 

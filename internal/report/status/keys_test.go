@@ -19,7 +19,7 @@ func TestKeys(t *testing.T) {
 		told   bool
 	}{
 		"the identity is elsewhere": {nil, diag.IdentityOnNode, false},
-		"the identity is on a node": {func(in *status.Input) { in.Here.IdentityOn = map[string]string{"local": "m1"} }, diag.IdentityOnNode, true},
+		"the identity is on a node": {func(in *status.Input) { in.State.Repositories[0].IdentityOnlyOn = []string{"m1"} }, diag.IdentityOnNode, true},
 		"not auto-locked":           {nil, diag.UnlockKeyNowhere, false},
 		"the live managers' alone":  {locked, diag.UnlockKeyNowhere, true},
 		"the key is configured": {func(in *status.Input) {

@@ -39,6 +39,7 @@ const (
 	LowSpace              FlawKind = "room"       // the repository's storage is filling up
 	Vanished              FlawKind = "vanished"   // backups are gone that requeen did not remove
 	BackupsOnDataHost     FlawKind = "same host"  // the only backups are on the host that has the data
+	KeyOnDataHost         FlawKind = "key"        // the only key to the backups is on the host that has the data
 	UnsafeStoreCopy       FlawKind = "unsafe"     // a data store may not come back from the copy of its files
 	UnconfirmedImage      FlawKind = "image"      // an image is in no backup, and no registry was seen to have it
 	PerTaskVolumes        FlawKind = "per task"   // the tasks of a service have files in anonymous volumes, which no backup holds

@@ -15,7 +15,7 @@ import (
 // isOfSetup reports whether the flaw lies in what the configuration backs up, and where. Such a flaw puts applications
 // at risk although every backup succeeds.
 func (f Flaw) isOfSetup() bool {
-	return slices.Contains([]FlawKind{BackupsOnDataHost, UnsafeStoreCopy, UnconfirmedImage, PerTaskVolumes}, f.Kind)
+	return slices.Contains([]FlawKind{BackupsOnDataHost, KeyOnDataHost, UnsafeStoreCopy, UnconfirmedImage, PerTaskVolumes}, f.Kind)
 }
 
 // SetupWarnings returns the flaws of a block's setup as warnings, which a notification sends once.
@@ -63,14 +63,19 @@ type backupsOnHost struct {
 	hasCopyElsewhere  bool
 	// mayBeForwarded is set if that repository is served at a loopback address, and so may store its files elsewhere.
 	mayBeForwarded bool
-	applications   []string
+	// losesKey is set if that repository is elsewhere, and only its identity is on the host.
+	losesKey     bool
+	applications []string
 }
 
 // checkBackupsOnHost adds a flaw for the applications with a part that is lost with a node's host, and whose only backups
-// are lost with it too. A part is a source, a standalone container, or the swarm's state if no other node is a manager.
+// or their only key are lost with it too. A part is a source, a standalone container, or the swarm's state if no other node is a manager.
 func (j *judge) checkBackupsOnHost(host *cluster.Node, repositories cluster.RepositoryHosts, protections []cluster.Protection) {
 	node := host.Declared.Name
-	isLost := func(repository string) bool { return repositories.IsLostWith(repository, node) }
+	isLost := func(repository string) bool {
+		return repositories.IsLostWith(repository, node) ||
+			cluster.IsIdentityLostWith(j.Cluster.Declared, j.Cluster.Observed, repository, node)
+	}
 	if !slices.ContainsFunc(j.Needs, func(n *cluster.Need) bool { return slices.ContainsFunc(n.Block.Places(), isLost) }) {
 		return
 	}
@@ -83,6 +88,9 @@ func (j *judge) checkBackupsOnHost(host *cluster.Node, repositories cluster.Repo
 			case !j.mayHaveBackup(repository, n.Block.Name, source):
 			case !isLost(repository):
 				p.hasCopyElsewhere = true
+			case p.losesKey:
+			case !repositories.IsLostWith(repository, node):
+				p.block, p.repository, p.losesKey = n.Block.Name, repository, true
 			case p.mayBeForwarded:
 			case cluster.MayRepositoryBeForwarded(j.Cluster.Declared, j.Cluster.Observed, repository):
 				p.block, p.repository, p.mayBeForwarded = n.Block.Name, repository, true
@@ -123,7 +131,12 @@ func (p *backupsOnHost) flaw(node string) Flaw {
 			"repository with copies. If its files outlive %s anyway, add to its block: survives_host_loss = true",
 			p.repository, node),
 	}
-	if p.mayBeForwarded {
+	switch {
+	case p.losesKey:
+		f.Kind, f.Code, f.remedy = KeyOnDataHost, diag.IdentityOnNode, cluster.CopyIdentityRemedy(p.repository)
+		f.causeTemplate = fmt.Sprintf("if %s is lost, no backup can be decrypted, because the only known key to "+
+			"repository %q is on that host", node, p.repository)
+	case p.mayBeForwarded:
 		f.causeTemplate = fmt.Sprintf("if %s is lost, the only backups may be lost with it, because the server of "+
 			"repository %q runs on that host", node, p.repository)
 		f.remedy = fmt.Sprintf("If that server stores the files on %s, add a repository elsewhere to copies. If it passes "+

@@ -23,6 +23,16 @@ func runOn(node string) setupChange {
 	return func(_ *schema.Config, st *state.State) { st.ObservedOn = node }
 }
 
+func keyOn(nodes ...string) setupChange {
+	return func(_ *schema.Config, st *state.State) {
+		for i := range st.Repositories {
+			st.Repositories[i].IdentityOnlyOn = nodes
+		}
+	}
+}
+
+func keyHasCopy(cfg *schema.Config, _ *state.State) { cfg.Repositories[0].IdentityHasCopy = true }
+
 func repositoryOnShare(share string) setupChange {
 	return func(_ *schema.Config, st *state.State) { st.Repositories[0].Share = share }
 }
@@ -147,6 +157,14 @@ func TestProtectedMeansThatItComesBackAfterItsHostIsLost(t *testing.T) {
 		"another repository has copies":      {changes: []setupChange{runOn("w1"), secondRepository(true)}},
 		"the other repository is empty":      {changes: []setupChange{runOn("w1"), secondRepository(false)}, code: diag.BackupsOnDataHost},
 		"it is declared to survive":          {changes: []setupChange{runOn("w1"), survives}},
+
+		"the key is on the node with the data": {changes: []setupChange{keyOn("w1")}, code: diag.IdentityOnNode, remedy: "identity_has_copy"},
+		"the key has a declared copy":          {changes: []setupChange{keyOn("w1"), keyHasCopy}},
+		"the key is on two nodes":              {changes: []setupChange{keyOn("m1", "w1")}},
+		"the key is on one of three managers":  {changes: []setupChange{keyOn("m1")}},
+		"the key is on the only manager":       {changes: []setupChange{keyOn("m1"), onlyManager}, code: diag.IdentityOnNode},
+		"the key to the copies is on the node": {changes: []setupChange{runOn("w1"), secondRepository(true), keyOn("w1")},
+			code: diag.IdentityOnNode, remedy: `repository "offsite"`},
 
 		"SFTP has the node's name and port": {changes: []setupChange{sftpBehindRouter("2201")}, code: diag.BackupsOnDataHost},
 		"SFTP has another port":             {changes: []setupChange{sftpBehindRouter("2202")}},

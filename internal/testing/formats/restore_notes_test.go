@@ -25,9 +25,9 @@ func openWithRestoreNote(t *testing.T) (_ *repository.Repository, file string) {
 }
 
 func restoresIn(t *testing.T, repo *repository.Repository) []state.RestoreNote {
-	_, _, notes, err := repo.ListWithNotes(t.Context())
+	_, notes, err := repo.ListWithNotes(t.Context())
 	must(t, err)
-	return notes
+	return notes.Restores
 }
 
 func TestNoteOfARestoreIsReadAndCopied(t *testing.T) {

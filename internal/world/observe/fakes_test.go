@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
@@ -288,9 +289,9 @@ type fakeRepository struct {
 
 func (r *fakeRepository) URL() string { return "file:///shown" }
 
-func (r *fakeRepository) ListWithNotes(ctx context.Context) ([]state.Backup, []state.Absence, []state.RestoreNote, error) {
+func (r *fakeRepository) ListWithNotes(ctx context.Context) ([]state.Backup, repository.Notes, error) {
 	list, err := r.List(ctx)
-	return list, nil, nil, err
+	return list, repository.Notes{}, err
 }
 
 func (r *fakeRepository) List(ctx context.Context) ([]state.Backup, error) {

@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
@@ -100,7 +101,7 @@ type engineAPI interface {
 // repositoryAPI is one cluster's part of a repository.
 type repositoryAPI interface {
 	URL() string // without credentials
-	ListWithNotes(ctx context.Context) ([]state.Backup, []state.Absence, []state.RestoreNote, error)
+	ListWithNotes(ctx context.Context) ([]state.Backup, repository.Notes, error)
 	Proofs(ctx context.Context) ([]state.Proof, error)
 	WALStreams(ctx context.Context) ([]state.WALStream, error)
 	ReadLock(ctx context.Context) (*state.Lock, error)

@@ -71,6 +71,7 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 	s.Hosts = hostsOf(rows)
 	s.ObservedOn = localNodeName(cfg, s)
 	l.observeRepositoryShares(ctx, s)
+	locateIdentities(cfg, s)
 	l.survey(ctx, s)
 	elsewhere(s)
 	state.PropagateDrillResults(s.Repositories)

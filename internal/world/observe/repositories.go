@@ -27,6 +27,7 @@ func (l *look) repository(parent context.Context, d schema.Repository) state.Rep
 		r.Absences, r.Restores, r.WAL, r.WALProblem = got.Absences, got.Restores, got.WAL, got.WALProblem
 		r.Looked, r.Backups, r.Lock, r.Proofs = got.Looked, got.Backups, got.Lock, got.Proofs
 		r.FirstUse, r.NoConditionalWrites, r.Room = got.FirstUse, got.NoConditionalWrites, got.Room
+		r.KeyHolders = got.KeyHolders
 	}
 	switch {
 	case err == nil:
@@ -72,9 +73,11 @@ func (l *look) list(ctx context.Context, d schema.Repository) (r state.Repositor
 	}
 	defer func() { err = errors.Join(err, repository.Close()) }()
 	r.URL = repository.URL()
-	if r.Backups, r.Absences, r.Restores, err = repository.ListWithNotes(ctx); err != nil {
+	backups, notes, err := repository.ListWithNotes(ctx)
+	if err != nil {
 		return r, err
 	}
+	r.Backups, r.Absences, r.Restores, r.KeyHolders = backups, notes.Absences, notes.Restores, notes.KeyHolders
 	r.Looked = state.Present
 	l.locateSourcesOfRemovedBlocks(ctx, d, r.Backups)
 	if l.o.Storage && l.cfg.StoresWALIn(d.Name) {

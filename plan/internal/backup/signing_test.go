@@ -85,9 +85,9 @@ func TestOpenableHazards(t *testing.T) {
 		Node: "m2", TakenAt: plantest.ObservedAt.Add(-1000), Verified: "raft", Recipients: []string{"age1b", "age1a"}}
 	old := one
 	old.ID, old.TakenAt, old.OpenedAt, old.Recipients = "20250308T020000Z-0a1b2c", plantest.ObservedAt.Add(-2000), plantest.ObservedAt, []string{"age1old"}
-	st.Repositories[0].Backups = []state.Backup{one, old}
+	st.Repositories[0].Backups, st.Repositories[0].IdentityOnlyOn = []state.Backup{one, old}, []string{"m1"}
 	build := func(text string) *document.Plan {
-		return plantest.PlanOf(t, plan.Input{Config: plantest.LoadText(t, text), State: st, Now: plantest.ObservedAt, Here: plan.Here{Known: true, IdentityOn: map[string]string{"local": "m1"}}})
+		return plantest.PlanOf(t, plan.Input{Config: plantest.LoadText(t, text), State: st, Now: plantest.ObservedAt, Here: plan.Here{Known: true}})
 	}
 	p := build(plantest.Config(3))
 	for _, code := range []string{diag.NeverOpened, diag.IdentityOnNode, diag.UnlockKeyNowhere} {

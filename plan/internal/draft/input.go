@@ -91,8 +91,9 @@ type Here struct {
 	BootID, MachineID string
 	// CannotSign maps the name of each repository with a verify_key to the reason why its private key is unusable.
 	CannotSign map[string]string
-	// IdentityOn maps a repository's name to the declared node on whose machine its identity file is stored.
-	IdentityOn map[string]string
+	// KeySafety maps a repository's name to what this machine's credentials can do to its backups. It has only those
+	// that a plan has listed in UntestedKeys.
+	KeySafety map[string]state.Safety
 	// OpensNone maps a repository's name to the public keys of its identity, if none of those keys is a recipient of
 	// the repository.
 	OpensNone map[string][]string

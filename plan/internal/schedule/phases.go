@@ -175,6 +175,8 @@ func (p *Planner) announceDeferredSchedules() {
 		if p.In.NoLock {
 			later.Text = fmt.Sprintf("With -lock=false, the schedule of backup %q on %s is only checked afterwards, "+
 				"and not installed.", b.Name, later.Node)
+		} else if p.In.Move.Stage == "" { // A cut-over has its own approval.
+			later.MustKeepVersions = p.guardFirstKey(b, p.scheduleWithCredentials(b).CredentialChanges())
 		}
 		p.Plan.LaterSchedules = append(p.Plan.LaterSchedules, later)
 	}

@@ -226,6 +226,9 @@ func (p *Planner) schedule(b schema.Backup) bool {
 	risk := document.Safe
 	if len(credentials.Replaced) > 0 {
 		risk = document.Destructive
+	} else if p.guardFirstKey(b, credentials) {
+		credentials.MustKeepVersions = true
+		want.Credentials = &credentials
 	}
 	step := p.addScheduleStep(n, document.Step{
 		Kind:           document.PutSchedule,

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host/ssh"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -63,6 +64,19 @@ func (b *builder) findUnwritableRepositories(ctx context.Context, st *state.Stat
 		}
 	}
 	return causes
+}
+
+// testKeysForSchedules finds out whether the credentials that a plan gives to schedules can destroy old versions. The test
+// writes to the bucket, so a plan that only reads leaves it to the step.
+func (b *builder) testKeysForSchedules(ctx context.Context, p *document.Plan, _ *state.State) (hasTested bool) {
+	if onlyReads := b.noLock || b.ws.AsOf != ""; onlyReads || b.ws.HostConnections() == nil {
+		return false
+	}
+	for _, name := range p.UntestedKeys {
+		b.keySafetyByRepository[name] = repository.ProbeCredentials(ctx,
+			b.ws.RepositoryOptions(b.ws.Config(), *b.ws.Config().Repository(name), ""))
+	}
+	return len(p.UntestedKeys) > 0
 }
 
 // findMissingLogins returns the repositories of a backup block that a new host needs and can't reach.

@@ -30,23 +30,19 @@ func (p *Planner) LocalFacts(st *state.State) plan.Here {
 	}
 	cfg := p.Workspace.Config()
 	here := plan.Here{Known: true, Unset: unsetEnvNames(cfg), CannotDecrypt: map[string]string{},
-		CannotSign: map[string]string{}, IdentityOn: map[string]string{}, OpensNone: map[string][]string{}}
+		CannotSign: map[string]string{}, OpensNone: map[string][]string{}, KeySafety: p.keySafetyByRepository}
 	here.MachineID, here.BootID = observe.MachineIdentity()
 	here.CredentialChecksums = schedulespec.CredentialChecksums(cfg)
 	if p.accessMissingOnNewHosts != nil {
 		here.LoginLacks, here.CannotStore = p.accessMissingOnNewHosts.missingLogins,
 			p.accessMissingOnNewHosts.unwritableReasonByRepository
 	}
-	node := st.ObservedOn
 	for _, r := range cfg.Repositories {
 		if why := IdentityProblem(r); why != "" {
 			here.CannotDecrypt[r.Name] = why
 		}
 		if why := signKeyProblem(cfg, r); why != "" {
 			here.CannotSign[r.Name] = why
-		}
-		if _, err := os.Stat(r.Identity); node != "" && err == nil {
-			here.IdentityOn[r.Name] = node
 		}
 		if keys := publicKeysOfMismatchedIdentity(r); len(keys) > 0 {
 			here.OpensNone[r.Name] = keys

@@ -38,6 +38,8 @@ type Planner struct {
 	decryptedSpecsByBackup map[workspace.BackupRef][]state.Spec
 	// registryAnswerByImage holds earlier lookups of images, because registries rate-limit them.
 	registryAnswerByImage map[string]state.RegistryAnswer
+	// keySafetyByRepository holds the tests of this machine's credentials.
+	keySafetyByRepository map[string]state.Safety
 	// accessMissingOnNewHosts is nil until the access of new hosts to the repositories has been tested.
 	accessMissingOnNewHosts *missingRepositoryAccess
 }
@@ -49,6 +51,7 @@ func NewPlanner(ws *workspace.Workspace) *Planner {
 		Observer:               observation.NewObserver(ws),
 		Interrupts:             interrupt.NewHandler(ws.Cancelled),
 		decryptedSpecsByBackup: map[workspace.BackupRef][]state.Spec{},
+		keySafetyByRepository:  map[string]state.Safety{},
 	}
 }
 
@@ -298,6 +301,7 @@ func (b *builder) answerNextQuestion(ctx context.Context, p *document.Plan, st *
 		b.findApplicationPathsInSharedDirs,
 		b.decryptRecoveryBackup,
 		b.checkImagesInRegistries,
+		b.testKeysForSchedules,
 	} {
 		if answer(ctx, p, st) {
 			return true

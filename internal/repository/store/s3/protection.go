@@ -142,10 +142,11 @@ func (p *deletionProbe) tryDeletingVersions(ctx context.Context) state.Safety {
 		if p.deleteVersion(ctx, p.secondVersionID) != nil {
 			_ = p.deleteVersion(ctx, nil) // if this fails too, the next probe deletes the object
 		}
-		if isGone {
-			return deletableResult("the key may delete versions")
+		result := deletableResult("the key may delete versions")
+		if result.CanDeleteVersions = true; !isGone {
+			result.Reason += ", and Object Lock holds only the newer files"
 		}
-		return deletableResult("the key may delete versions, and Object Lock holds only the newer files")
+		return result
 	}
 	if err := cmp.Or(listErr, readErr); err != nil {
 		return inconclusiveProbeResult("old versions could not be read", err)

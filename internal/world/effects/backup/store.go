@@ -178,6 +178,12 @@ func (room *Effects) openBack(ctx context.Context, repo *repository.Repository, 
 	if err != nil || checked.Level != contents.LevelRaft {
 		return
 	}
+	var noting sync.WaitGroup
+	defer noting.Wait()
+	if !b.PlainStored {
+		opened := *b
+		noting.Go(func() { _ = repo.NoteKeyHolder(ctx, opened) }) // The next backup tries again.
+	}
 	if at := room.Reach.Now().UTC(); repo.RecordChecked(ctx, b.ID, contents.LevelRaft, !b.PlainStored, at) == nil && !b.PlainStored {
 		b.OpenedAt = at
 	}

@@ -11,7 +11,9 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/host"
@@ -65,6 +67,30 @@ func (room *Effects) buckets(with reach.ScheduleInstallation) []string {
 		scheme, _, _ := strings.Cut(strings.ToLower(room.Reach.Repositories[label].URL), ":")
 		return scheme != "file" && scheme != "sftp"
 	})
+}
+
+// refuseKeyThatDeletesVersions returns ports.ErrCredentialsRefused with a finding if this machine's credentials may
+// destroy the old versions in one of a schedule's buckets.
+func (room *Effects) refuseKeyThatDeletesVersions(ctx context.Context, s ports.ScheduleAt, with reach.ScheduleInstallation) error {
+	isS3 := func(label string) bool { return strings.HasPrefix(room.Reach.Repositories[label].URL, "s3:") }
+	for _, label := range lists.Filter(with.RepositoryLabels, isS3) {
+		var risk string
+		err := room.onProbes(ctx, label, func(ctx context.Context, r *repository.Repository) error {
+			risk = r.ProbeDeletionProtection(ctx).RiskToVersions()
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		if risk != "" {
+			return errors.Join(ports.ErrCredentialsRefused, diag.Diagnostics{{Severity: diag.Error, Code: diag.CredentialsReplaced,
+				Summary: "The schedule was not installed on " + s.Node,
+				Detail:  fmt.Sprintf("It would get this shell's key for repository %q, which %s.", label, risk),
+				Remedy: "Export the key that is meant for the server, or approve " + diag.CredentialsReplaced +
+					". Then run: requeen apply"}})
+		}
+	}
+	return nil
 }
 
 // tryCredentials runs a schedule's preflight check for its buckets with the new credentials, and leaves the installed

@@ -126,6 +126,11 @@ func (room *Effects) PutSchedule(ctx context.Context, s ports.ScheduleAt) (untri
 	if err != nil {
 		return nil, err
 	}
+	if s.Credentials.MustKeepVersions {
+		if err := room.refuseKeyThatDeletesVersions(ctx, s, with); err != nil {
+			return nil, err
+		}
+	}
 	if len(s.Credentials.Replaced) > 0 {
 		if err := room.tryCredentials(ctx, h, s, with); err != nil {
 			return nil, err
