@@ -89,6 +89,9 @@ func (p *planner) workloadsMadeUncertainBySteps() (names []string) {
 			names = append(names, p.usersOf(restoredSourceID(s))...)
 		}
 	}
+	for _, s := range p.Plan.Stores {
+		names = append(names, s.UncertainServices()...)
+	}
 	for _, c := range p.Plan.Comparisons {
 		for _, m := range lists.Filter(c.Mounts, p.mayDifferFromBackup) {
 			users := p.usersOf(m.Source)

@@ -83,6 +83,8 @@ type DataRequest struct {
 	IsAhead bool
 	// Member is set where the source may be a member of a store, and has its service and its label.
 	Member *state.Membership
+	// MayHavePeersOnOtherNodes is set if the member's pause has to be agreed with other nodes.
+	MayHavePeersOnOtherNodes bool
 	// Rendezvous may be nil. The members of a store are then paused each on its own.
 	Rendezvous Rendezvous `json:"-"`
 }

@@ -175,6 +175,13 @@ type DataRestorer interface {
 	// name is that of a PostgreSQL service or standalone container. A server that is no standby stays as it is.
 	RefillStandby(ctx context.Context, d DataRestore, name string) error
 
+	// ReloadReplica loads a restored MariaDB replica from its primary, and starts its replication with the settings in its
+	// backup. A replica that has settings stays as it is.
+	ReloadReplica(ctx context.Context, replica, primary MemberAt) error
+
+	// CountRows returns the row counts of the databases that run on a source now. They are valid even with an error.
+	CountRows(ctx context.Context, req DataRequest) ([]state.Contents, error)
+
 	// AskMember returns the replication status of a store's member on a node.
 	AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error)
 

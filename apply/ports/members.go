@@ -3,7 +3,15 @@ package ports
 import (
 	"context"
 	"errors"
+
+	"github.com/requeen/requeen/internal/state"
 )
+
+// MemberAt identifies the server of a replicated store's member.
+type MemberAt struct {
+	Node   string
+	Member state.Membership
+}
 
 // Rendezvous lets a node that is being backed up wait for the other nodes that have members of the same replicated
 // store.

@@ -24,7 +24,7 @@ var walls = map[string]string{
 	"rules":       "state /schema application cluster /plan/document repository/recipients",
 	"/plan":       "state /schema application cluster rules repository/recipients",
 	"report":      "state /schema application cluster rules /plan",
-	"/apply":      "state application/database cluster rules/health rules/keeping rules/outcome rules/placement rules/stale /plan runfiles/journal",
+	"/apply":      "state application/database cluster rules/health rules/keeping rules/outcome rules/placement rules/restored rules/stale /plan runfiles/journal",
 	"runfiles":    "/plan/document /apply/ports",
 	"repository":  "state world/helper world/host/ssh",
 	"world":       "state /schema application cluster rules repository /apply/ports",

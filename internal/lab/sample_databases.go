@@ -31,6 +31,8 @@ var (
 	memberImagesScript string
 	//go:embed sample/member_images_conda.sh
 	condaMemberImagesScript string
+	//go:embed sample/member_images_galera.sh
+	galeraImageScript string
 )
 
 // DatabasesSecret is the name of the secret with the databases' password.
@@ -95,6 +97,20 @@ func (l *Lab) ImportMembers(ctx context.Context, node string, progress Progress)
 		return err
 	}
 	images, err := builtImages(ctx, memberImagesScript, "etcd-server etcd-client redis-server", serial(progress))
+	if err != nil {
+		return err
+	}
+	return st.importImages(ctx, images, node)
+}
+
+// ImportGalera gives a node an image of MariaDB that can also be a member of a Galera cluster.
+func (l *Lab) ImportGalera(ctx context.Context, node string, progress Progress) error {
+	st, err := loadState(l.dir)
+	if err != nil {
+		return err
+	}
+	const packages = "mariadb-server mariadb-backup galera-4 rsync iproute2 procps"
+	images, err := builtImages(ctx, databaseToolsScript+galeraImageScript, packages, serial(progress))
 	if err != nil {
 		return err
 	}

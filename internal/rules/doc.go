@@ -2,6 +2,7 @@
 //
 //   - health decides whether services and containers are healthy, and tracks the checks that runs have left pending.
 //   - outcome decides whether an apply succeeds, from a forecast or from an observation.
+//   - restored decides whether a database has the rows of the backup that was restored.
 //   - forecast predicts where each service and container runs after some steps, and with which data.
 //   - placement asks swarmkit whether a node can run a task.
 //   - verdict decides whether backups protect each application. It also detects lost rows and files, decides when a

@@ -50,6 +50,8 @@ type LocalDatabase struct {
 	// WAL is set for a PostgreSQL server that a point_in_time block names.
 	WAL     *WALServer `json:"wal,omitempty"`
 	Program string     `json:"program,omitempty"` // the path of the server's executable in the container
+	// MajorVersion is the version in the file PG_VERSION of a PostgreSQL server.
+	MajorVersion int `json:"major_version,omitempty"`
 	// Title is the process title that a Redis or Valkey server shows in place of its command line.
 	Title string `json:"-"`
 	// Addresses are the socket paths and ADDRESS:PORT pairs on which a Redis or Valkey server listens in its container.
@@ -84,6 +86,8 @@ type Database struct {
 	// Timeline is the highest timeline that a PostgreSQL server knew of. It is absent for the first timeline. A restore
 	// of any backup of that server continues on a higher one.
 	Timeline int `json:"timeline,omitempty"`
+	// MajorVersion is the version in the file PG_VERSION of a PostgreSQL server. Earlier releases did not record it.
+	MajorVersion int `json:"major_version,omitempty"`
 	// Pages is set if the backup has verified the checksums of a PostgreSQL server's data pages.
 	Pages *PageCheck `json:"pages,omitempty"`
 	// WAL is set for the online copy of a PostgreSQL primary, on which stored WAL can be replayed.

@@ -16,8 +16,8 @@ const (
 	NoReplicatedStore = "none"
 )
 
-// Membership describes a source's part in a replicated store: a database that has, or may have, members on several
-// nodes.
+// Membership describes a source's part in a replicated store: a database that has, or may have, several
+// members.
 type Membership struct {
 	// Kind is the kind of database, such as redis or etcd. It is absent for a store that is only known from a label.
 	Kind    string `json:"kind,omitempty"`
@@ -166,7 +166,7 @@ func (s ReplicatedStore) mayReplicate() bool {
 	if len(s.Nodes()) > 1 {
 		return true
 	}
-	return s.Size() > 1 && s.reportsSameGroup()
+	return s.Size() > 1 && (s.reportsSameGroup() || s.IsShown())
 }
 
 // reportsSameGroup reports whether all members have reported the same Membership.Group.
@@ -184,6 +184,35 @@ func (b *Backup) ReplicatedStoreOf(id string) ReplicatedStore {
 // several, because one directory may hold the data of several servers.
 func (b *Backup) ReplicatedStoresOf(id string) []ReplicatedStore {
 	return lists.Filter(b.ReplicatedStores(), func(s ReplicatedStore) bool { return s.Has(id) })
+}
+
+// WithPeers returns the IDs of some sources, together with those of the members that replicate the same data. A loss of
+// rows has reached all of them, so only their joint restore undoes it. Primaries come first.
+func (b *Backup) WithPeers(ids ...string) []string {
+	var primaries, others []string
+	for _, store := range lists.Filter(b.ReplicatedStores(), ReplicatedStore.IsShown) {
+		for _, d := range store {
+			isNamedOrPeer := slices.ContainsFunc(store, func(named *BackupData) bool {
+				return slices.Contains(ids, named.ID()) && (named == d || store.HaveSameData(named, d))
+			})
+			if isNamedOrPeer && d.AsMember().Role == database.Primary {
+				primaries = append(primaries, d.ID())
+			} else if isNamedOrPeer {
+				others = append(others, d.ID())
+			}
+		}
+	}
+	return lists.AppendIfAbsent(nil, slices.Concat(primaries, others, ids)...)
+}
+
+// HaveSameData reports whether two members hold the same data. Those of different shards do not, and neither do the
+// primaries of an application and of its clone.
+func (s ReplicatedStore) HaveSameData(a, b *BackupData) bool {
+	first, second := a.AsMember(), b.AsMember()
+	if s.IsSharded() {
+		return first.Shard != "" && first.Shard == second.Shard
+	}
+	return first.Role != database.Primary || second.Role != database.Primary || a.Application == b.Application
 }
 
 // Has reports whether the source with the given ID is a member of the store.
@@ -235,13 +264,13 @@ func (s ReplicatedStore) SurvivesWith(staying ReplicatedStore) bool {
 }
 
 // IsApart reports whether the members' copies may be inconsistent with each other, because several members were copied
-// as plain files without all being paused at the same time.
+// as plain files on several nodes without all being paused at the same time.
 func (s ReplicatedStore) IsApart() bool {
 	isCopiedByServer := func(db Database) bool {
 		return db.IsByTool() || db.Method == BySnapshot || db.Method == ByNothing
 	}
 	asFiles := lists.Filter(s, func(d *BackupData) bool { return !slices.ContainsFunc(d.Databases, isCopiedByServer) })
-	if len(asFiles) <= 1 || database.RestoreRebuildsSecondaries(s.Kind()) {
+	if len(ReplicatedStore(asFiles).Nodes()) <= 1 || database.RestoreRebuildsSecondaries(s.Kind()) {
 		return false
 	}
 	moments := lists.SortedUnique(lists.Map(asFiles, func(d *BackupData) string { return d.AsMember().Moment }))
@@ -279,4 +308,12 @@ func (s ReplicatedStore) Words() string {
 // own copy.
 func (m *Membership) IsRefilled() bool {
 	return database.RestoreRebuildsSecondaries(m.Kind) && m.Role == database.Secondary
+}
+
+// LacksReplicationSettings reports whether the source is a MariaDB replica whose copy starts without replicating.
+func (d *BackupData) LacksReplicationSettings() bool {
+	m := d.AsMember()
+	return m != nil && m.Role == database.Secondary && slices.ContainsFunc(d.Databases, func(db Database) bool {
+		return db.Kind == database.MariaDB && db.Name == m.Service && db.IsByTool()
+	})
 }

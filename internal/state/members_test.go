@@ -79,7 +79,7 @@ func TestADirectoryHasMembersOfSeveralStores(t *testing.T) {
 
 func TestMembersOfTwoPausesAreApart(t *testing.T) {
 	for moments, want := range map[[2]string]bool{{"a", "a"}: false, {"a", "b"}: true, {"a", ""}: true, {"", ""}: true} {
-		if s := (ReplicatedStore{{Member: &Membership{Moment: moments[0]}}, {Member: &Membership{Moment: moments[1]}}}); s.IsApart() != want {
+		if s := (ReplicatedStore{{Node: "w1", Member: &Membership{Moment: moments[0]}}, {Node: "w2", Member: &Membership{Moment: moments[1]}}}); s.IsApart() != want {
 			t.Errorf("%q: want %v", moments, want)
 		}
 	}
@@ -107,6 +107,29 @@ func TestWhichLossesAStoreSurvives(t *testing.T) {
 		}
 		if s := b.ReplicatedStoreOf("volume.0"); len(s) != len(b.Data) || s.SurvivesWith(s[1:]) != c.survives {
 			t.Errorf("%s: want one store of %d members that survives: %t", name, len(b.Data), c.survives)
+		}
+	}
+}
+
+func TestTheMembersOnOneHostAreRestoredTogether(t *testing.T) {
+	for name, c := range map[string]struct {
+		members []Membership
+		want    string
+	}{
+		"Galera":            {[]Membership{{Role: "peer", Group: "a"}, {Role: "peer", Group: "a"}}, "volume.0 volume.1"},
+		"the primary leads": {[]Membership{{Role: "secondary"}, {Role: "primary"}}, "volume.1 volume.0"},
+		"unrelated servers": {[]Membership{{Role: "primary", IsAlone: true}, {Role: "primary", IsAlone: true}}, "volume.0"},
+		"no answers":        {[]Membership{{}, {}}, "volume.0"},
+		"only its own shard": {[]Membership{{Role: "primary", Group: "a", Shard: "x"}, {Role: "primary", Group: "a", Shard: "y"},
+			{Role: "secondary", Group: "a", Shard: "x"}}, "volume.0 volume.2"},
+	} {
+		var b Backup
+		for i, m := range c.members {
+			m.Kind, m.Service = "mariadb", fmt.Sprint(i)
+			b.Data = append(b.Data, BackupData{Kind: DataVolume, Name: m.Service, Node: "m1", Application: "shop", Member: &m})
+		}
+		if have := strings.Join(b.WithPeers("volume.0"), " "); have != c.want {
+			t.Errorf("%s: the members are %q, want %q", name, have, c.want)
 		}
 	}
 }

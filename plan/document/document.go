@@ -82,7 +82,7 @@ type Plan struct {
 	LaterSchedules []LaterSchedule `json:"later_schedules,omitempty"`
 	// AsOf is the value of -as-of with which the steps read the repositories. Backups and schedules follow without it.
 	AsOf string `json:"as_of,omitempty"`
-	// Stores are the stores on several nodes of which members get the data of a backup.
+	// Stores are the replicated stores of which members get the data of a backup.
 	Stores []StoreReturn `json:"stores,omitempty"`
 	// Rollback is set where the plan takes applications back to a backup.
 	Rollback *Rollback `json:"rollback,omitempty"`

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -21,6 +22,8 @@ type StoreReturn struct {
 	Living []StoreMember `json:"living,omitempty"`
 	// Unaffected are the running members that the returning members can't change. The run only queries their state.
 	Unaffected []StoreMember `json:"unaffected,omitempty"`
+	// ReloadsReplicas reports that the run loads the restored MariaDB replicas from their primary.
+	ReloadsReplicas bool `json:"reloads_replicas,omitempty"`
 	// BackupBlock is the backup block with which the running members are backed up before the first step. It is absent
 	// if they are not backed up.
 	BackupBlock string `json:"backup_block,omitempty"`
@@ -29,6 +32,19 @@ type StoreReturn struct {
 // Members returns the returning, living and unaffected members. The run queries the state of all of them.
 func (s StoreReturn) Members() []StoreMember {
 	return slices.Concat(s.Returning, s.Living, s.Unaffected)
+}
+
+// UncertainServices returns the members' services that may fail the run, because they may not replicate afterwards.
+func (s StoreReturn) UncertainServices() []string {
+	switch {
+	case database.SecondariesMayDivergeSilently(s.Kind):
+		return MemberServices(lists.Filter(s.Members(), func(m StoreMember) bool { return m.Member.Role != database.Primary }))
+	case database.RestoreRebuildsSecondaries(s.Kind):
+		return MemberServices(s.Living)
+	case len(s.Living) > 0:
+		return MemberServices(s.Returning)
+	}
+	return nil
 }
 
 // StoreMember is one member of a replicated database, together with its data.

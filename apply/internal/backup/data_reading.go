@@ -146,7 +146,8 @@ func (r *reading) request(s document.DataSource) ports.DataRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return ports.DataRequest{ID: r.t.Sequence.ID, Repository: r.t.Step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide, Host: r.t.LastObservedHost(s.Node),
-		Member: r.possibleMembership(s), IsAhead: r.t.Step.Data.Ahead, MayShrinkFiles: s.MayShrinkFiles, Incremental: s.Incremental, Direct: s.Direct, Pause: time.Duration(s.PauseSeconds) * time.Second}
+		Member: r.possibleMembership(s), MayHavePeersOnOtherNodes: r.mayHavePeersOnOtherNodes(s),
+		IsAhead: r.t.Step.Data.Ahead, MayShrinkFiles: s.MayShrinkFiles, Incremental: s.Incremental, Direct: s.Direct, Pause: time.Duration(s.PauseSeconds) * time.Second}
 }
 
 // progress tells how far the reading has come, at most once a second, and ends it where

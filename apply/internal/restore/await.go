@@ -58,10 +58,10 @@ func (r *Runner) AwaitPreviouslyRunningWorkloads(ctx context.Context, base *step
 	if err := t.journalWorkloadAndDataFailures(ctx, list); err != nil {
 		return "", err
 	}
-	if len(list) == 0 {
-		return "", t.verifyReplicatedStores(ctx, list)
+	if err := t.verifyReplicatedStores(ctx, list); err != nil || len(list) == 0 {
+		return "", err
 	}
-	return health.DescribeRunningCount(list), t.verifyReplicatedStores(ctx, list)
+	return health.DescribeRunningCount(list), t.verifyRestoredRows(ctx, list)
 }
 
 // pollWorkloadHealth polls until all awaited workloads run, further waiting can't help, or the step times out. It returns the

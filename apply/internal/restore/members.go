@@ -78,11 +78,15 @@ func (t *awaitTask) verifyReplicatedStore(ctx context.Context, s document.StoreR
 	if err != nil {
 		return err
 	}
+	deadline := t.Deadline
+	if least := t.Clock.Now().Add(replicationSetupTimeout); len(unfilled) > 0 && least.After(deadline) {
+		deadline = least // Reseeding may have used up the step's time.
+	}
 	var members []memberReplicationStatus
 	var faults []state.Debt
 	began := t.Clock.Now()
 	isFinal := func(m memberReplicationStatus) bool { return m.isWaitingFutile(t.Clock.Now().Sub(began)) }
-	err = health.PollUntilSteady(ctx, t.Clock, t.Deadline, time.Second, func() (bool, error) {
+	err = health.PollUntilSteady(ctx, t.Clock, deadline, time.Second, func() (bool, error) {
 		if members = t.queryMemberReplicationStatus(ctx, s, unfilled); t.IsStopRequested() {
 			return false, runerr.ErrInterrupted
 		}
@@ -117,7 +121,8 @@ func (t *awaitTask) verifyReplicatedStore(ctx context.Context, s document.StoreR
 // returns the result for each. A secondary that was not restored, or whose backup is newer than another member's, may
 // have the newest data and is left unchanged.
 func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreReturn) (map[replicaMemberKey]error, error) {
-	if !database.RestoreRebuildsSecondaries(s.Kind) {
+	reloads := s.ReloadsReplicas && t.Request.Drill == nil
+	if !database.RestoreRebuildsSecondaries(s.Kind) && !reloads {
 		return nil, nil
 	}
 	stepOf := func(m document.StoreMember) document.Step {
@@ -135,15 +140,22 @@ func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreRetur
 		})
 		isJustRestored := t.runner.hasRestoredData(step) && !t.Journal.Outcomes[step.ID].Skipped
 		isAwaited := slices.ContainsFunc(t.pendingChecks, func(d state.Debt) bool { return d.Name == m.Member.Service })
-		if !isJustRestored || !isAwaited || hasNewerCopy {
+		key := replicaMemberKey{m.Member.Service, m.Node}
+		if !isJustRestored || !isAwaited || hasNewerCopy || reloads && m.Member.Role != database.Secondary {
 			continue
 		}
 		if err := t.Locks.MayAct(); err != nil {
 			return nil, err
 		}
+		if reloads {
+			primary := lists.Find(s.Members(), func(o document.StoreMember) bool { return o.Member.Role == database.Primary })
+			t.Emit(ports.Event{Type: ports.StepProgress, Text: "loading " + m.Member.Service + " from " + primary.Member.Service})
+			unfilled[key] = t.runner.Recoverer.ReloadReplica(ctx,
+				ports.MemberAt{Node: m.Node, Member: m.Member}, ports.MemberAt{Node: primary.Node, Member: primary.Member})
+			continue
+		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "reseeding the standbys of " + s.Store + " from their primary"})
-		unfilled[replicaMemberKey{m.Member.Service, m.Node}] = t.runner.Recoverer.RefillStandby(ctx,
-			t.runner.task(step).restoreRequest(), m.Member.Service)
+		unfilled[key] = t.runner.Recoverer.RefillStandby(ctx, t.runner.task(step).restoreRequest(), m.Member.Service)
 	}
 	return unfilled, nil
 }
@@ -244,7 +256,7 @@ func (t *awaitTask) pendingChecksForFailedMembers(
 		switch {
 		case m.isUnverifiable():
 			continue
-		case m.reseedErr != nil && (m.err != nil || why != ""):
+		case m.reseedErr != nil && (m.err != nil || why != "" || m.isSecondaryWithoutReplication()):
 			why = "it can't be filled from its primary (" + runerr.OneText(m.reseedErr) + ")"
 		case m.err != nil:
 			why = "it does not answer (" + runerr.OneText(m.err) + ")"
@@ -290,13 +302,23 @@ func (t *awaitTask) memberRejoinInstructions(s document.StoreReturn, m memberRep
 	case database.SecondariesMayDivergeSilently(s.Kind) && m.current.Role == database.Peer:
 		return "Make it join its cluster again. " +
 			"If no member serves, bootstrap the one with the newest data first, as the store's manual says"
-	case database.SecondariesMayDivergeSilently(s.Kind):
-		return "Fill the replicas from the primary, and set their replication up again, as the store's manual says"
-	case database.RestoreRebuildsSecondaries(s.Kind) && m.current.Fault != "" && len(m.sourceIDs) > 0:
+	case t.isRepairedByRestore(s, m):
 		return "To set its data aside, and fill it from the primary: " +
 			t.runner.backupOrStubByID(s.Backup).RestoreOf(m.sourceIDs...).String()
+	case database.SecondariesMayDivergeSilently(s.Kind) && m.Role == database.Secondary:
+		return database.ReplicaReloadInstructions(s.Kind)
 	}
 	return "To see why: docker service logs " + m.Service
+}
+
+// isRepairedByRestore reports whether a restore of only this member would fill it from its primary, and has not just
+// failed to.
+func (t *awaitTask) isRepairedByRestore(s document.StoreReturn, m memberReplicationStatus) bool {
+	if m.current.Fault == "" || len(m.sourceIDs) == 0 {
+		return false
+	}
+	held := t.runner.manifestEntryForSource(s.Backup, m.sourceIDs[0])
+	return database.RestoreRebuildsSecondaries(s.Kind) || !m.isRestored && held.LacksReplicationSettings()
 }
 
 func sourcesOn(members []document.StoreMember, node string) []string {

@@ -57,6 +57,22 @@ func TestGroupReplicationHasPeers(t *testing.T) {
 	}
 }
 
+func TestGaleraWithoutPeersIsAlone(t *testing.T) {
+	const client = `case $* in
+		*state_uuid*) echo name u ;;
+		*wsrep_ready*) echo name ON ;;
+		*cluster_status*) echo name Primary ;;
+		*cluster_size*) echo name "$SIZE" ;;
+		*last_committed*) echo name 7 ;;
+		*cluster_address*) echo name "gcomm://$PEERS" ;;
+		esac`
+	for env, isAlone := range map[[2]string]bool{{"SIZE=1", "PEERS="}: true, {"SIZE=2", "PEERS="}: false, {"SIZE=1", "PEERS=a,b"}: false} {
+		if got, err := askStub(t, mariaDB, "mariadb", client, env[:]...); err != nil || got.IsAlone != isAlone {
+			t.Errorf("%s: %+v, %v", env, got, err)
+		}
+	}
+}
+
 func TestRedisClusterNamesItsShards(t *testing.T) {
 	const client = `case $* in
 		*ping) echo PONG ;;

@@ -83,6 +83,18 @@ by_mariadb_backup() {
 	watched "$program" --backup --user="$user" --datadir="$data" --target-dir="$copy" >/dev/null
 	watched "$program" --prepare --target-dir="$copy" >/dev/null
 	rm -f "$copy"/xtrabackup_* "$copy"/mariadb_backup_* "$copy/backup-my.cnf"
+	keep_replication_settings
+}
+
+# The copy must not replicate when it starts, because its primary's binary logs are not stored. So its settings go into a
+# file that only mariadb_replica.sh reads: the primary's ID and the delay, and then the lines of master.info.
+replica_file=requeen-replica.info
+keep_replication_settings() {
+	[ -f master.info ] && said=$("$cli" --user="$user" --vertical --execute='show all slaves status') || return 0
+	fields() { printf '%s\n' "$said" | sed -n "s/^ *$1: //p"; }
+	# A replica with several primaries, or with filters, is no plain copy of one server.
+	[ "$(fields Connection_name | wc -l)" -eq 1 ] && [ -z "$(fields 'Replicate_[A-Za-z_]*')" ] || return 0
+	(umask 077 && { echo "$(fields Master_Server_Id) $(fields SQL_Delay)" && cat master.info; } >"$copy/$replica_file") || exit
 }
 
 by_clone() {
@@ -153,11 +165,11 @@ copy() { # DIRECTORY SCRATCH
 	echo requeen-whole >&2
 }
 
-dump() {
+dump() { # [OPTION…]
 	mysql_login
 	tool=$(command -v mariadb-dump || command -v mysqldump) || fail "the image has no mysqldump or mariadb-dump"
 	names=$(mysql_ask "select schema_name from information_schema.schemata where schema_name not in ('information_schema', 'performance_schema', 'sys', 'mysql')") || exit
-	set -- "$tool" --user="$user" --single-transaction --hex-blob --max-allowed-packet=1G
+	set -- "$tool" --user="$user" --single-transaction --hex-blob --max-allowed-packet=1G "$@"
 	case $("$tool" --help) in *set-gtid-purged*) set -- "$@" --set-gtid-purged=OFF ;; esac
 	set -f
 	IFS='
@@ -207,10 +219,10 @@ dump_accounts() {
 	done
 }
 
-restore() {
+restore() { # [OPTION…]
 	mysql_login
 	[ "$(mysql_ask 'select @@skip_networking')" = 0 ] || fail "the server is still starting"
-	exec "$cli" --user="$user" --binary-mode --max-allowed-packet=1G
+	exec "$cli" --user="$user" --binary-mode --max-allowed-packet=1G "$@"
 }
 
 mysql_asks() { "$cli" --no-defaults --socket="$PWD/drill.sock" --user=root -Nre "$1"; }
@@ -282,6 +294,8 @@ member() {
 	cluster=$(galera cluster_state_uuid) group=$(global variables group_replication_group_name)
 	if [ -n "$cluster" ]; then
 		[ "$(galera ready) $(galera cluster_status)" = 'ON Primary' ] || fault='it is not in the primary component of its cluster'
+		address=$(global variables wsrep_cluster_address)
+		if [ "$fault$(galera cluster_size)" = 1 ] && [ "$address" = "${address%,*}" ]; then echo alone && return; fi
 		echo member peer "$cluster" "$(galera last_committed)" "$fault"
 		return
 	elif [ -n "$group" ]; then

@@ -1343,8 +1343,8 @@ var codes = []Code{
 			"leave out -create."},
 	{DataUnfit, Refusal, "Data can't be restored",
 		"The backup does not contain the data. Or the target node is not in the configuration, can't be reached, or " +
-			"can't receive the data. The message says which. The plan restores nothing, because services could " +
-			"otherwise start with empty data.",
+			"can't receive the data. Or the data is one member of a replicated database, which its peers would overwrite. " +
+			"The message says which. The plan restores nothing, because services could otherwise start with empty data.",
 		"Choose a backup that contains the data, and check that its node is declared and can be reached. Or leave " +
 			"the data out with -exclude. If it is missing, its services then stay stopped."},
 	{WrittenSince, Destructive, "Newer data is set aside",

@@ -92,7 +92,7 @@ func (s *Commands) ShowRowCountHistory(ctx context.Context, opts FindOptions) er
 		}
 		if !slices.ContainsFunc(shown[i+1:], hasSameCommand) {
 			lastGood := lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.LastBackup })
-			screen.WriteTableRestoreCommand(h, lastGood.Backup, s.hasCommitsAfter(ctx, &lastGood.Backup, h.Source))
+			screen.WriteTableRestoreCommand(h, lastGood.Backup, s.hasCommitsAfter(ctx, &lastGood.Backup, lastGood.WithPeers(h.Source)[0]))
 		}
 	}
 	return err

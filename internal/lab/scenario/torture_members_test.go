@@ -201,6 +201,6 @@ func TestMembersOfMariaDB(t *testing.T) {
 	s.does("apply", "-auto-approve")
 	addsRow("2")
 	s.prints(s.does("backup", "drill", "latest", "-only=application.db"), "copy of db_replica has no replication settings")
-	s.prints(s.applies(1, "-restore=latest", "-only=volume.db_primary"), "first, from db_replica", "does not serve in MariaDB of db", "set their replication up again")
+	s.prints(s.applies(1, "-restore=latest", "-only=volume.db_primary"), "first, from db_replica", "does not serve in MariaDB of db", "-only=volume.db_replica")
 	s.succeeds("w1", sql("db_replica", "select count(*) from shop.b")+" | grep -x 2")
 }

@@ -221,13 +221,14 @@ func (p *page) writeSourceCard(b *state.Backup, d state.BackupData) {
 	p.writeMarkup("</section>\n")
 }
 
-// writeSourceRestoreCommand writes the command that restores one source from a backup, unless that copy is damaged.
+// writeSourceRestoreCommand writes the command that restores one source from a backup, together with its
+// replicas, unless that copy is damaged.
 func (p *page) writeSourceRestoreCommand(purpose string, b *state.Backup, id string) {
 	if b.IsDamaged(id) {
 		p.writeMarkup(`<p class="note bad" role="alert">This copy is damaged. Choose another backup.</p>`)
 		return
 	}
-	p.writeRestoreCommand(purpose+" as of "+p.formatBackupTime(b.ID), b.RestoreOf(id))
+	p.writeRestoreCommand(purpose+" as of "+p.formatBackupTime(b.ID), b.RestoreOf(b.WithPeers(id)...))
 }
 
 // warnOfUnassignedSources warns that the page may omit declared sources, which can't be assigned to applications until

@@ -115,14 +115,16 @@ func (s Screen) WriteRowCountHistory(h *RowCountHistory) {
 // WriteTableRestoreCommand writes the command that restores a table's source from a backup. If WAL is stored
 // after that backup, the command that keeps the commits up to the loss comes first.
 func (s Screen) WriteTableRestoreCommand(h *RowCountHistory, b state.Backup, hasLaterCommits bool) {
+	sources := b.WithPeers(h.Source)
+	restore, subject := b.RestoreOf(sources...), words.Some(sources)
 	if hasLaterCommits {
-		s.paragraph("", plain("To restore all of "+h.Source+" with every commit up to the loss, name the second before it:"))
-		s.Offer("", b.RestoreOf(h.Source).From(cmdline.AnyTime))
+		s.paragraph("", plain("To restore all of "+subject+" with every commit up to the loss, name the second before it:"))
+		s.Offer("", restore.From(cmdline.AnyTime))
 		s.paragraph("", "If you can't tell that time, restore the backup, which discards all later writes:")
-		s.Offer("", b.RestoreOf(h.Source))
+		s.Offer("", restore)
 		return
 	}
-	s.paragraph("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+
+	s.paragraph("", plain("To restore all of "+subject+" as it was before "+h.Spans[0].Name+
 		" lost its rows, which discards all later writes:"))
-	s.Offer("", b.RestoreOf(h.Source))
+	s.Offer("", restore)
 }

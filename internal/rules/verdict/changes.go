@@ -111,7 +111,11 @@ func (r Report) groupedDataLossWarnings(changes []state.DataChange) (list []Data
 			remedy = "The output of the run says why. To see the last counts: requeen backup show " + c.Before + " -all"
 		} else {
 			isWhole := c.Kind == state.SourceAbandoned || c.Kind == state.SourceRenewed
-			restore := r.restoreOf(c.Before, strings.Split(part, ",")...).Excluding(r.sharedVolumeIDs(c)...)
+			parts := strings.Split(part, ",")
+			if c.Kind == state.RowsPurged && before.backup != nil {
+				parts, sourceIDs = before.backup.WithPeers(parts...), before.backup.WithPeers(sourceIDs...)
+			}
+			restore := r.restoreOf(c.Before, parts...).Excluding(r.sharedVolumeIDs(c)...)
 			remedy += foundLoss{before.backup, sourceIDs, isWhole}.offer(r.cluster, restore)
 		}
 		change.Problem = state.Problem{

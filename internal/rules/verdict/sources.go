@@ -387,7 +387,12 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 	hasSameDatabase := before.BackupData != nil &&
 		slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return slices.Contains(before.Instances, i) })
 	lost := foundLoss{before: before.backup, sourceIDs: []string{d.ID()}, isWhole: !hasSameDatabase || len(d.Crashing) > 0}
-	restore := "If data is lost: " + lost.offer(j.Cluster, j.restoreOf(from, part).Excluding(nestedSourceIDs(before)...))
+	parts := []string{part}
+	if before.backup != nil && d.HasLostRows() && !lost.isWhole && part == d.ID() {
+		parts = before.backup.WithPeers(part)
+		lost.sourceIDs = parts
+	}
+	restore := "If data is lost: " + lost.offer(j.Cluster, j.restoreOf(from, parts...).Excluding(nestedSourceIDs(before)...))
 	if len(d.Crashing) > 0 && from == "latest" {
 		restore = "The log of " + d.Crashing[0] + " says why. No backup has a good copy"
 	} else if len(d.Crashing) > 0 {

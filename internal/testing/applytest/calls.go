@@ -106,6 +106,14 @@ func (p *Process) StartTimeline(context.Context, ports.DataRestore, ports.Restor
 	return ports.StartedTimeline{}, nil
 }
 
+// ReloadReplica is ports.DataRestorer's. No server of the world is a replica.
+func (p *Process) ReloadReplica(context.Context, ports.MemberAt, ports.MemberAt) error { return nil }
+
+// CountRows is ports.DataRestorer's. No container of the world has a database.
+func (p *Process) CountRows(context.Context, ports.DataRequest) ([]state.Contents, error) {
+	return nil, nil
+}
+
 // AskMember is ports.DataRestorer's. No container of the world has a store's client.
 func (p *Process) AskMember(context.Context, string, state.Membership) (database.Standing, error) {
 	return database.Standing{}, ports.ErrNotAskable

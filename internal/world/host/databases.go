@@ -146,6 +146,9 @@ func (p *databaseServerProcess) addFact(word, value string) {
 		p.Container = value
 	case "program":
 		p.Program = value
+	case "version":
+		major, _, _ := strings.Cut(value, ".")
+		p.MajorVersion, _ = strconv.Atoi(major) // A file without a number leaves the version unknown.
 	case "title":
 		p.Title = value
 	case "mounted":

@@ -39,6 +39,15 @@ func TestServersAreLocatedOnTheHost(t *testing.T) {
 	}
 }
 
+func TestTheVersionOfAServerIsRead(t *testing.T) {
+	for text, want := range map[string]int{"17": 17, "9.6": 9, "": 0} {
+		found, err := parseDatabases("process postgres 999:999 /data\ncontainer abc\nentry -f PG_VERSION\nversion " + text + "\nend\n")
+		if err != nil || len(found.Servers) != 1 || found.Servers[0].MajorVersion != want {
+			t.Errorf("%q: found %+v, %v", text, found.Servers, err)
+		}
+	}
+}
+
 func TestAddressesOfAServer(t *testing.T) {
 	const rest = " 0A 00000000:00000000 00:00000000 00000000   999        0 "
 	found, err := parseDatabases("process redis-server 999:999 /data\ncontainer abc\n" +

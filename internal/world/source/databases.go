@@ -246,7 +246,8 @@ func (r *Reader) databasesFromScan(
 				return err
 			}
 			db := state.Database{Kind: s.Kind, Name: cmp.Or(started.Service, started.Name), Method: s.Method(),
-				Image: started.ImageID, Program: s.Program, User: s.User, Directory: s.In(found.SearchedDirectory)}
+				Image: started.ImageID, Program: s.Program, User: s.User, Directory: s.In(found.SearchedDirectory),
+				MajorVersion: s.MajorVersion}
 			list = append(list, foundDatabase{Database: db, server: s, containerInfo: started,
 				pathsInSource: []string{s.In(found.SearchedDirectory)}, writerContainers: []string{s.Container}})
 		}

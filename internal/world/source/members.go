@@ -34,17 +34,19 @@ func (r *Reader) detectReplicatedStoreMembership(
 		isIncluded := func(file string) bool { return !host.IsExcluded(file, req.Source.Exclude) }
 		m.Kind = database.ReplicatedKindFromMarkerFiles(lists.Filter(markers, isIncluded))
 	}
-	if m.Kind == "" && m.Label == "" {
+	if m.Service == "" || m.Kind == "" && m.Label == "" {
 		return nil
 	}
-	if standing, err := r.AskMember(ctx, req.Source.Node, m); err == nil {
-		m.Group = standing.Group
-		m.Shard = standing.Shard
-		m.Position = standing.Position
-		m.IsAlone = standing.IsAlone
-		if standing.Fault == "" {
-			m.Role = standing.Role
-		}
+	standing, err := r.AskMember(ctx, req.Source.Node, m)
+	switch {
+	case err != nil && req.MayHavePeersOnOtherNodes:
+		return &m
+	case err != nil:
+		return nil
+	}
+	m.Group, m.Shard, m.Position, m.IsAlone = standing.Group, standing.Shard, standing.Position, standing.IsAlone
+	if standing.Fault == "" {
+		m.Role = standing.Role
 	}
 	return &m
 }

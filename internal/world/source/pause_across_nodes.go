@@ -29,7 +29,7 @@ func (b *snapshotBatch) announceReplicatedStores() map[string][]*batchItem {
 	keys := map[int]string{} // This maps the number of a pause group to the key of its store.
 	for _, it := range b.fileByFileItems() {
 		key := it.result.Data.Member.StoreKey(it.req.Source.Application)
-		if key == "" || b.crossNodePauseRendezvous == nil {
+		if key == "" || !it.req.MayHavePeersOnOtherNodes || b.crossNodePauseRendezvous == nil {
 			continue
 		}
 		if it.maxPause() > 0 && it.needsCrossNodePause() {

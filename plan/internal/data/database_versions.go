@@ -28,8 +28,9 @@ func (p *Planner) RefuseFilesOfOtherMajorVersion(goal cluster.Goal, r Restore, i
 				continue
 			}
 			image := p.imageOfServerOn(d, db.Name)
-			was := state.PostgreSQLMajorVersion(db.Program, holder.ImageOfServer(db, image))
-			now := state.PostgreSQLMajorVersion(p.programOfRunningServer(db.Name, image), image)
+			running := p.runningPostgreSQLServer(db.Name, image)
+			was := cmp.Or(db.MajorVersion, state.PostgreSQLMajorVersion(db.Program, holder.ImageOfServer(db, image)))
+			now := cmp.Or(running.MajorVersion, state.PostgreSQLMajorVersion(running.Program, image))
 			isUpgradedByImage := was < now && state.StartsOnOlderPostgreSQLFiles(image)
 			if was == 0 || now == 0 || was == now || isUpgradedByImage {
 				continue
@@ -59,18 +60,18 @@ func (p *Planner) imageOfServerOn(d RestoredSource, name string) string {
 	return ""
 }
 
-// programOfRunningServer returns the path of the PostgreSQL program that a service or container runs from an image, or "".
-// A task of another image does not count, since its service is being updated.
-func (p *Planner) programOfRunningServer(name, image string) string {
+// runningPostgreSQLServer returns the server that a service or container runs from an image, or the zero value. A task of
+// another image does not count, since its service is being updated.
+func (p *Planner) runningPostgreSQLServer(name, image string) state.LocalDatabase {
 	for _, h := range lists.Filter(p.Cluster.Observed.Hosts, func(h state.Host) bool { return h.Storage != nil }) {
 		for _, server := range h.Storage.Databases {
 			c := lists.Find(h.Storage.Containers, func(c state.LocalContainer) bool { return c.ID == server.Container })
 			if server.Kind == state.PostgreSQL && cmp.Or(c.Service, c.Name) == name && image != "" && c.Image == image {
-				return server.Program
+				return server
 			}
 		}
 	}
-	return ""
+	return state.LocalDatabase{}
 }
 
 // argumentForSameState returns the value of -restore that gives a source the same state as r does, including its WAL.

@@ -50,12 +50,13 @@ func (p *Planner) RecordRevertedDatabaseMembers() {
 // recordRevertedMembersOf records the members of one replicated database that are in back, and adds their hazards.
 func (p *Planner) recordRevertedMembersOf(store state.ReplicatedStore, back []restoredOrEmptiedSource) {
 	s := p.classifyDatabaseMembers(store, back)
+	s.ReloadsReplicas = p.canReloadReplicas(s, back)
 	p.Plan.Stores = append(p.Plan.Stores, s)
 	if len(s.Living) > 0 {
 		p.warnOfOutdatedMembers(s, back)
 		p.updateForecastOfDatabaseMembers(s, back[0].backup)
 	}
-	p.warnOfLostReplicationSettings(store, back)
+	p.warnOfLostReplicationSettings(s, back)
 	if !p.isMoveStage() {
 		p.warnOfMixedPointsInTime(store, back)
 	}
@@ -134,6 +135,10 @@ func (p *Planner) replicatedDatabasesOf(r restoredOrEmptiedSource) []state.Repli
 		return nil
 	}
 	stores := r.backup.ReplicatedStoresOf(r.id)
+	// A replica must replicate again even if its primary is elsewhere. That of a copy must not reach the original's.
+	if len(stores) == 0 && own.LacksReplicationSettings() && own.AsMember().Label == "" && !p.In.Config.IsCopy() {
+		stores = []state.ReplicatedStore{{own}}
+	}
 	newer := p.Cluster.History.NewestUsableBackup(func(b *state.Backup) bool {
 		return b.ID > r.backup.ID && b.ReplicatedStoreOf(r.id) != nil
 	})
@@ -173,10 +178,15 @@ func (p *Planner) memberStillHasData(d *state.BackupData) bool {
 	if n.Host.Storage == nil {
 		return n.Entry != nil && n.Entry.ID == d.NodeID && !n.Entry.Down()
 	}
-	runs := slices.ContainsFunc(n.Host.Storage.Containers, func(c state.LocalContainer) bool {
-		return c.Running && c.Service == d.AsMember().Service
+	return p.isMemberRunning(d) || n.ContentAt(cluster.SourceFromID(d.ID())) == cluster.ContentData
+}
+
+// isMemberRunning reports whether the service or container of the database member d is seen to run on its node.
+func (p *Planner) isMemberRunning(d *state.BackupData) bool {
+	n := p.Cluster.Membership.Successor(d.Node, d.NodeID)
+	return n != nil && n.Host.Storage != nil && slices.ContainsFunc(n.Host.Storage.Containers, func(c state.LocalContainer) bool {
+		return c.Running && cmp.Or(c.Service, c.Name) == d.AsMember().Service
 	})
-	return runs || n.ContentAt(cluster.SourceFromID(d.ID())) == cluster.ContentData
 }
 
 // classifyDatabaseMembers sorts the members of store into those that are restored or emptied (back), and those that keep
@@ -191,7 +201,8 @@ func (p *Planner) classifyDatabaseMembers(store state.ReplicatedStore, back []re
 	// Unless the servers confirmed that they replicate, a server of another application is more likely a clone.
 	mayAffect := func(living *state.BackupData) bool {
 		return slices.ContainsFunc(store, func(d *state.BackupData) bool {
-			return isBack(d) && !d.AsMember().IsRefilled() && (store.IsShown() || d.Application == living.Application)
+			isReloaded := d.LacksReplicationSettings() && living.AsMember().Role == database.Primary
+			return isBack(d) && !d.AsMember().IsRefilled() && !isReloaded && (store.IsShown() || d.Application == living.Application)
 		})
 	}
 	for _, d := range store {
@@ -343,22 +354,37 @@ func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []re
 	}
 }
 
+// canReloadReplicas reports whether a restored MariaDB replica lacks its settings, and has one primary with data to be
+// loaded from. The replicas of a copy are left alone, because their settings may name the original's primary.
+func (p *Planner) canReloadReplicas(s document.StoreReturn, back []restoredOrEmptiedSource) bool {
+	primaries := lists.Filter(s.Members(), func(m document.StoreMember) bool { return m.Member.Role == database.Primary })
+	startsEmpty := func(r restoredOrEmptiedSource) bool { return r.startsEmpty }
+	if p.In.Config.IsCopy() || s.Kind != database.MariaDB || slices.ContainsFunc(back, startsEmpty) {
+		return false
+	}
+	return len(document.MemberServices(primaries)) == 1 &&
+		slices.ContainsFunc(back, restoredOrEmptiedSource.lacksReplicationSettings)
+}
+
+func (r restoredOrEmptiedSource) lacksReplicationSettings() bool {
+	held := r.backup.Source(r.id)
+	return !r.startsEmpty && held != nil && held.LacksReplicationSettings()
+}
+
 // warnOfLostReplicationSettings adds a hazard for each restored MariaDB replica whose copy lacks its replication
 // settings.
-func (p *Planner) warnOfLostReplicationSettings(store state.ReplicatedStore, back []restoredOrEmptiedSource) {
-	for _, d := range store {
-		isRestored := slices.ContainsFunc(back, func(r restoredOrEmptiedSource) bool { return r.id == d.ID() && !r.startsEmpty })
-		lacksSettings := slices.ContainsFunc(d.Databases, func(db state.Database) bool {
-			return db.Kind == database.MariaDB && db.IsByTool()
-		})
-		if m := d.AsMember(); isRestored && lacksSettings && m.Role == database.Secondary {
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
-				Code:   diag.DatabaseLacks,
-				Remedy: "Rebuild the replica from the primary, and set up its replication again.",
-				Text: m.Service + " is restored without its replication settings. " +
-					"The run fails unless the service sets them when it starts.",
-			}.AsTask(document.TaskRequired))
+func (p *Planner) warnOfLostReplicationSettings(s document.StoreReturn, back []restoredOrEmptiedSource) {
+	for _, r := range lists.Filter(back, restoredOrEmptiedSource.lacksReplicationSettings) {
+		h := document.Hazard{Code: diag.DatabaseLacks, Text: r.backup.Source(r.id).AsMember().Service}
+		if s.ReloadsReplicas {
+			h.Text += " can't replicate from its own copy. Once it runs, requeen replaces its databases with a dump of its " +
+				"primary, and starts its replication. Its tables are incomplete meanwhile."
+			h.Remedy = "If that is not possible, the run fails and prints the commands."
+		} else {
+			h.Text += " is restored without its replication settings. The run fails unless the service sets them when it starts."
+			h.Remedy = "The run then prints the commands that reload it from its primary."
 		}
+		p.Plan.Hazards = append(p.Plan.Hazards, h)
 	}
 }
 

@@ -79,6 +79,9 @@ func (p *Draft) OfferLostData(r cmdline.Restore, sourceIDs ...string) string {
 // OnlyAsTyped returns the values of -only before their selectors were expanded to sources.
 func (p *Draft) OnlyAsTyped() []string { return p.unexpandedOnlyFlagValues }
 
+// ExcludeAsTyped is like OnlyAsTyped, for -exclude.
+func (p *Draft) ExcludeAsTyped() []string { return p.unexpandedExcludeFlagValues }
+
 // OfferParts is Offer for the plan of a restore of some parts, with the current -exclude.
 func (p *Draft) OfferParts(backup string, only ...string) string {
 	return p.Offer(cmdline.PlanRestore(backup, only...).Excluding(p.unexpandedExcludeFlagValues...))

@@ -105,7 +105,8 @@ func (p *Planner) planRequestedDataRestore() {
 		lacks, u = p.Data.Containers.AddContainersToRestore(&r, isRequested)
 	}
 	if u == nil {
-		u = p.Data.RefuseFilesOfOtherMajorVersion(goal, r, func(string) bool { return false })
+		u = cmp.Or(p.Data.RefuseFilesOfOtherMajorVersion(goal, r, func(string) bool { return false }),
+			p.Data.RefuseMemberThatPeersOverwrite(goal, r))
 	}
 	if u == nil && len(lacks) == 0 {
 		p.comparisons.planComparisonOfRequested(r, nil)
@@ -257,6 +258,9 @@ func (p *Planner) planRequestedParts() {
 		u = p.Data.RefuseFilesOfOtherMajorVersion(goal, r, func(service string) bool {
 			return slices.ContainsFunc(b.updated, func(o objectMade) bool { return o.Name == service })
 		})
+	}
+	if u == nil {
+		u = p.Data.RefuseMemberThatPeersOverwrite(goal, r)
 	}
 	for _, o := range b.updated {
 		if withData { // The data would be restored before the release that it belongs to.

@@ -63,6 +63,9 @@ func (p *Planner) planRollback(goal cluster.Goal, through *cluster.Node) {
 	b.expandApplicationsToParts()
 	b.choice().choose()
 	r, u := b.dataChoice().buildNamedOrMissingRestore()
+	if u == nil {
+		u = p.Data.RefuseMemberThatPeersOverwrite(goal, r)
+	}
 	if u != nil {
 		p.AddUnmetGoal(*u)
 		return

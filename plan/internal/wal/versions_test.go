@@ -50,6 +50,30 @@ func TestFilesOfAnotherMajorVersionAreRefused(t *testing.T) {
 	}
 }
 
+func TestTheVersionInTheFilesDecides(t *testing.T) {
+	for name, test := range map[string]struct {
+		image     string // in the backup
+		was, now  int
+		isRefused bool
+	}{
+		"only the files tell":            {"localhost/db:stable", 15, 17, true},
+		"a backup of an earlier release": {"postgres:15", 0, 17, true},
+		"the same version":               {"localhost/db:stable", 17, 17, false},
+		"a misleading tag":               {"postgres:15", 17, 17, false},
+	} {
+		g := running(func(st *state.State, db *state.LocalDatabase) {
+			b := &st.Repositories[0].Backups[0]
+			b.TaskImages, b.Data[0].Databases[0].MajorVersion = []state.TaskImage{{Service: "db", Reference: test.image}}, test.was
+			st.Swarm.Applications[0].Image, st.Host("w1").Storage.Containers[0].Image = "localhost/db:stable", "localhost/db:stable"
+			db.MajorVersion = test.now
+		})
+		g.Restore, g.Only = plantest.Aged(5*time.Hour).ID, []string{"volume.pg"}
+		if p := planWithBlock(t, g); (plantest.UnmetWith(p, diag.OtherMajorVersion) != nil) != test.isRefused {
+			t.Errorf("%s: the steps are %s; %s", name, plantest.StepsOf(p), plantest.UnmetText(p))
+		}
+	}
+}
+
 func TestAdviceOnNewerWALKeepsTheScope(t *testing.T) {
 	for _, only := range []string{"volume.pg", "database.db"} {
 		g := running(nil)

@@ -124,6 +124,16 @@ func (e *Effects) RefillStandby(ctx context.Context, d ports.DataRestore, name s
 	return e.Reach.Sources.RefillPostgresStandbyFromPrimary(ctx, ports.DataRequest{Source: source, Host: d.Host}, name)
 }
 
+// ReloadReplica implements ports.DataRestorer.
+func (e *Effects) ReloadReplica(ctx context.Context, replica, primary ports.MemberAt) error {
+	return e.Reach.Sources.ReloadMariaDBReplica(ctx, replica, primary)
+}
+
+// CountRows implements ports.DataRestorer.
+func (e *Effects) CountRows(ctx context.Context, req ports.DataRequest) ([]state.Contents, error) {
+	return e.Reach.Sources.CountLiveRows(ctx, req)
+}
+
 // AskMember queries one member of a replicated database on a node, and returns its replication status. It implements
 // ports.DataRestorer.
 func (e *Effects) AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error) {

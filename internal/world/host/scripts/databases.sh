@@ -26,6 +26,7 @@ entry() { # DIRECTORY NAME: f for a file, d a directory, l a link, e a directory
 		done
 	fi
 	printf 'entry %s %s\n' "$facts" "$2"
+	case $facts/$2 in -f/*_VERSION) printf 'version %s\n' "$(head -c 8 "$1/$2" | tr -cd 0-9.)" ;; esac
 }
 
 address() { # prints the title of $proc, its sockets, and those that listen in its network
