@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"sync"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -18,6 +19,9 @@ var notIdleVolumePattern = regexp.MustCompile(`^([0-9a-f]{64}|buildx_buildkit_.+
 // VolumesToMeasure returns the local volumes of a host that matter only if they have files: the idle ones, and the
 // anonymous ones of services with several tasks. The caller sets their IsEmpty and Bytes.
 func VolumesToMeasure(swarm *state.Swarm, h *state.Host) []*state.LocalVolume {
+	if areAllVolumesMountedByName(h.Storage) { // This saves a search through all services for each host.
+		return nil
+	}
 	n, f := &Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}, newFinder(DiscoveryInput{Swarm: swarm})
 	f.addVolumes(n)
 	list := f.idleVolumesOn(n)
@@ -25,16 +29,27 @@ func VolumesToMeasure(swarm *state.Swarm, h *state.Host) []*state.LocalVolume {
 	return lists.Filter(list, func(v *state.LocalVolume) bool { return v != nil && v.IsPlain() })
 }
 
+// areAllVolumesMountedByName reports whether running containers mount all of a host's volumes, and none is anonymous.
+func areAllVolumesMountedByName(storage *state.Storage) bool {
+	isMounted := map[string]bool{}
+	for _, c := range storage.Containers {
+		for _, m := range c.Mounts {
+			isMounted[m.Source] = isMounted[m.Source] || c.Running && m.AnonymousAt == ""
+		}
+	}
+	return !slices.ContainsFunc(storage.Volumes, func(v state.LocalVolume) bool { return !isMounted[v.Name] })
+}
+
 // idleVolumesOn returns the idle volumes of an observed node that may hold data. addVolumes must have run for the node.
 func (f *sourceFinder) idleVolumesOn(n *Node) (list []*state.LocalVolume) {
-	perTaskTemplates := f.perTaskMountSources()
+	perTaskTemplates := sync.OnceValue(f.perTaskMountSources)
 	for i := range n.observedStorage().Volumes {
 		v := &n.observedStorage().Volumes[i]
 		isOfTask := func(template string) bool { return state.MountSourceMatches(template, v.Name) }
 		switch {
 		case f.sources[sourceKey{kind: state.DataVolume, node: n.Name, subject: v.Name}] != nil:
 		case !n.mayHoldData(v), notIdleVolumePattern.MatchString(v.Name):
-		case !slices.ContainsFunc(perTaskTemplates, isOfTask):
+		case !slices.ContainsFunc(perTaskTemplates(), isOfTask):
 			list = append(list, v)
 		}
 	}
