@@ -59,6 +59,7 @@ const (
 	SharedMounts          = "RQ133"
 	ContainersUnknown     = "RQ134"
 	DataReplaced          = "RQ135"
+	NoUndo                = "RQ561"
 	DataKept              = "RQ136"
 	ServiceReplaced       = "RQ138"
 	NotAsItWas            = "RQ139"
@@ -1167,6 +1168,11 @@ var codes = []Code{
 			"directory next to their original location, until you delete them.",
 		"Approve this code, or leave the data out with -exclude. To list afterwards what was set aside: requeen " +
 			"status -all"},
+	{NoUndo, Destructive, "The restore can't be undone",
+		"A restore or rollback first backs up what it replaces, so that one command undoes it. This one can't make " +
+			"that backup, or the backup lacks some of what is replaced. The message says why. Replaced files are " +
+			"still moved aside on their host.",
+		"Fix the cause and plan again. To continue without the undo, approve this code."},
 	{DataKept, Notice, "Existing data is kept",
 		"When a lost swarm is recovered, requeen restores data only where none exists. Existing data may be newer " +
 			"than the backup.",

@@ -39,7 +39,7 @@ func TestPostgreSQLUnderLoad(t *testing.T) {
 	h.inEachServer("! grep . /tmp/load.log >&2 && pidof pgbench")
 	h.hasNoAlarm(h.does("status"))
 	for _, b := range backups {
-		h.restores(b, "-lock=false") // no backup follows then, which halves the time
+		h.restores(b, "-lock=false", "-skip-backup") // no backup follows then, which halves the time
 	}
 }
 

@@ -34,8 +34,8 @@ func TestPostgreSQLArchiverSurvivesRestores(t *testing.T) {
 		h.archivesOn(timeline)
 	}
 	// Without the lock no backup is made, so only the replaced data show the last timeline.
-	restore(online, 2, "-only=volume.pg15", "-lock=false")
-	restore(online, 3, "-only=volume.pg15", "-lock=false")
+	restore(online, 2, "-only=volume.pg15", "-lock=false", "-skip-backup")
+	restore(online, 3, "-only=volume.pg15", "-lock=false", "-skip-backup")
 
 	// Now only a backup shows it.
 	h.does("apply", "-auto-approve", "-backup")
@@ -50,7 +50,7 @@ func TestPostgreSQLArchiverSurvivesRestores(t *testing.T) {
 	cold := h.newestBackupID()
 	h.on("m1", "docker start pg15 && ln -s a/b/c/d /srv/archive/near && touch /srv"+archive+"/00000007.history")
 	h.archivesOn(4)
-	restore(cold, 8, "-only=volume.pg15", "-lock=false")
+	restore(cold, 8, "-only=volume.pg15", "-lock=false", "-skip-backup")
 	if rows := h.query("pg15", "select count(*) from unlogged_rows"); rows != "1" {
 		t.Errorf("the unlogged table of the stopped server has %s rows", rows)
 	}

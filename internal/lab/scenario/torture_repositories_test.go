@@ -105,7 +105,7 @@ func TestNeighbours(t *testing.T) {
 	}
 
 	s.on("m1", "docker service rm db && echo new >/var/lib/docker/volumes/common/_data/db/file")
-	try(0, "apply -restore="+first+" -only=application.db"+approved)
+	try(0, "apply -restore="+first+" -only=application.db"+approved+",RQ561") // no undo has a removed application
 	if have := s.on("m1", read); have != "old new old" || s.on("m1", wiki) != task {
 		t.Errorf("after db is back the files are %q", have)
 	}

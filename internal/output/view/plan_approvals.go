@@ -50,6 +50,7 @@ func DescribeApprovalReason(p *document.Plan, approvals []string) string {
 var effectTextByApprovalCode = map[string]string{
 	diag.FilesReplaced:     "puts files back, in place of any that have the same names",
 	diag.DataReplaced:      "replaces current data with older data",
+	diag.NoUndo:            "can't be undone",
 	diag.WrittenSince:      "sets newer data aside",
 	diag.OlderCopyUsed:     "restores an older copy, which does not contain later changes",
 	diag.ServiceReplaced:   "returns a service to an earlier version",

@@ -30,13 +30,15 @@ type undoBackup struct {
 }
 
 // AddStopAndUndoSteps calls addStopSteps, which stops the users of the data that r replaces, and surrounds its steps
-// with the backup that undoes r. It warns if r replaces something and gets no undo.
+// with the backup that undoes r. Whatever r replaces without an undo needs -skip-backup or an approval.
 func (p *Planner) AddStopAndUndoSteps(r data.Restore, addStopSteps func()) {
 	u, why := p.prepareUndo(r)
 	if why != "" {
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
-			Text:   "No backup is made first, so no command undoes this " + restoreNoun(r) + ": " + why + ".",
-			Remedy: "Replaced data is still moved aside. To list it afterwards: requeen status -all"})
+		replaced := lists.Map(r.ReplacedSources(), func(d data.RestoredSource) string { return d.BackupRecord.ID() })
+		if rollback := p.Plan.Rollback; rollback != nil && len(rollback.UndoParts) > 0 {
+			replaced = append(replaced, state.ApplicationIDs(rollback.Applications)...)
+		}
+		p.reportLackOfUndo(r, replaced, "No backup is made first, so no command undoes this "+restoreNoun(r)+": "+why+".")
 	}
 	if u == nil {
 		p.warnOfUnfinishedSwarmRestore(r, "its undo is the only backup of the state before it")
@@ -45,7 +47,7 @@ func (p *Planner) AddStopAndUndoSteps(r data.Restore, addStopSteps func()) {
 	}
 	p.Plan.Undo = &u.Undo
 	if u.need == nil { // An interrupted run has stored the backup.
-		p.warnOfUnsavedParts(u, "the interrupted restore has not backed up")
+		p.reportUnsavedParts(r, u, "the interrupted restore has not backed up")
 		p.warnOfEarlyDumps(u.earlyDumps)
 		addStopSteps()
 		return
@@ -72,7 +74,7 @@ func (p *Planner) AddStopAndUndoSteps(r data.Restore, addStopSteps func()) {
 	if rollback := p.Plan.Rollback; rollback != nil {
 		rollback.BackupBlock, rollback.BackupOnly = n.Block.Name, n.Quick
 	}
-	p.warnOfUnsavedParts(u, fmt.Sprintf("backup %q can't read", n.Block.Name))
+	p.reportUnsavedParts(r, u, fmt.Sprintf("backup %q can't read", n.Block.Name))
 	p.warnOfEarlyDumps(lists.Map(lists.Filter(n.Sources, needsServices), (*cluster.Source).ID))
 	p.warnOfUnfinishedSwarmRestore(r, "the undo returns to a half-restored state")
 }
@@ -466,14 +468,27 @@ func (p *Planner) addUndoReadStep(u *undoBackup, sources []*cluster.Source) {
 	s.Reason += fmt.Sprintf(" The backup is kept for %s, and is restored only by its ID.", words.Span(retention.QuickKept))
 }
 
-// warnOfUnsavedParts warns of the replaced parts that u lacks. why follows the word "which".
-func (p *Planner) warnOfUnsavedParts(u *undoBackup, why string) {
+// reportUnsavedParts reports the replaced parts that u lacks. why follows the word "which".
+func (p *Planner) reportUnsavedParts(r data.Restore, u *undoBackup, why string) {
 	if len(u.unsaved) > 0 {
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
-			Text: fmt.Sprintf("The undo does not bring back %s, which %s.",
-				words.Few(u.unsaved, selection.MaxPartsInMessage), why),
-			Remedy: "Replaced data is still moved aside. To list it afterwards: requeen status -all"})
+		p.reportLackOfUndo(r, u.unsaved, fmt.Sprintf("The undo does not bring back %s, which %s.",
+			words.Few(u.unsaved, selection.MaxPartsInMessage), why))
 	}
+}
+
+// reportLackOfUndo adds the hazard that no undo has some parts. It needs an approval, unless the user has asked for that,
+// or an interrupted run has already replaced them all.
+func (p *Planner) reportLackOfUndo(r data.Restore, parts []string, text string) {
+	isStillInPlace := func(part string) bool {
+		onHost := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, part)
+		return onHost == nil || onHost.Phase != state.RestoreDone
+	}
+	h := document.Hazard{Code: diag.LeftAsItIs, Text: text,
+		Remedy: "Replaced data is still moved aside. To list it afterwards: requeen status -all"}
+	if !p.In.SkipBackup && slices.ContainsFunc(parts, isStillInPlace) {
+		h.Code, h.Remedy = diag.NoUndo, diag.Remedy(diag.NoUndo)
+	}
+	p.Plan.Hazards = append(p.Plan.Hazards, h)
 }
 
 // warnOfEarlyDumps warns that the undo's dumps with the given IDs are older than the stop.

@@ -5,10 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestARestoreHasAnUndoOrSaysWhyNot(t *testing.T) {
@@ -28,6 +30,11 @@ func TestARestoreHasAnUndoOrSaysWhyNot(t *testing.T) {
 		"-lock=false":      {golden: "data-restore", edit: func(in *plan.Input) { in.NoLock = true }, why: "-lock=false"},
 		"-as-of": {golden: "data-restore", why: "the repositories are read-only",
 			edit: func(in *plan.Input) { in.AsOf = state.TimeArgument(in.Now) }},
+		"full managers": {golden: "data-restore", why: "no manager's state can be copied", edit: func(in *plan.Input) {
+			for i := range in.State.Hosts {
+				in.State.Hosts[i].SwarmDir.FreeBytes = 3 << 20
+			}
+		}},
 		"a full repository": {golden: "data-restore", why: `repository "local" is full`,
 			edit: func(in *plan.Input) { in.State.Repositories[0].Room = &state.Room{TotalBytes: 1 << 30} }},
 	} {
@@ -45,6 +52,10 @@ func TestARestoreHasAnUndoOrSaysWhyNot(t *testing.T) {
 			}
 			if text := plantest.AllWords(p); strings.Contains(text, none+c.why) != (c.why != "") {
 				t.Errorf("want the reason %q in:\n%s", c.why, text)
+			}
+			codes := document.CodesNeedingApproval(p)
+			if slices.Contains(codes, diag.NoUndo) != (c.why != "" && !in.SkipBackup) {
+				t.Errorf("the plan needs the approvals %s", codes)
 			}
 		})
 	}
