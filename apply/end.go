@@ -31,7 +31,7 @@ func (r *runner) report(ctx context.Context, err error) Result {
 	r.Result.RestoredSteps = r.finishedStepsOf(document.RestoreVolume, document.RestoreFiles)
 	r.Result.LacksData = r.restores.HasFoundMissingData() || len(r.restores.FailedApplications()) > 0
 	r.Result.IsRolledBack = r.Plan.Rollback != nil && (err == nil || r.restores.IsHalfRolledBack())
-	if r.Result.IsRolledBack || r.hasReplacedAnything() {
+	if r.Result.IsRolledBack || r.hasReplacedAnything() || r.Plan.Finishes != nil {
 		r.Result.Undo = r.undoCommand()
 	}
 	return r.Result

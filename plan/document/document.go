@@ -88,6 +88,8 @@ type Plan struct {
 	Rollback *Rollback `json:"rollback,omitempty"`
 	// Undo is set if a backup of what the plan replaces can undo its restore or rollback.
 	Undo *Undo `json:"undo,omitempty"`
+	// Finishes is set if the plan only ends a restore whose data an interrupted run has put in place.
+	Finishes *InterruptedRestore `json:"finishes,omitempty"`
 	// Dependencies has, for each restored application, the others whose restored data it depends on. They fail together.
 	Dependencies map[string][]string `json:"dependencies,omitempty"`
 	// Move is set where the plan is for a move to other nodes.

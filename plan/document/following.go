@@ -33,6 +33,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 	if p.Move != nil {
 		return nil
 	}
+	p = p.WithInterruptedRestore()
 	forks := c.Forks(now)
 	add := func(part state.RevertedPart, restored string) {
 		// -as-of may hide newer backups. After a fork, the backup records that the host continues its history again.
@@ -157,6 +158,7 @@ func (s Step) restoresInto(source *cluster.Source) bool {
 
 // CompletelyRestored returns the applications and sources that the plan restores in full, in the notation of -only.
 func (p *Plan) CompletelyRestored() (parts []string) {
+	p = p.WithInterruptedRestore()
 	isExclusion := func(flag string) bool { return strings.HasPrefix(flag, "-exclude") }
 	if r := p.Rollback; r != nil && !slices.ContainsFunc(r.Parts, isExclusion) {
 		parts = state.ApplicationIDs(r.Applications)

@@ -13,6 +13,7 @@ func RestoreNotes(p *Plan, seen *state.State, reverted []state.RevertedPart) []s
 	if p.Move != nil || seen.Swarm == nil {
 		return nil
 	}
+	p = p.WithInterruptedRestore()
 	parts := slices.Clone(reverted)
 	for _, part := range p.replacedParts() {
 		earlier := seen.RestoresOf(part.ID)

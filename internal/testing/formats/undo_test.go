@@ -34,6 +34,11 @@ func TestUndoOfASavedPlanIsRead(t *testing.T) {
 	expectEqual(t, "its steps", kinds, []document.Kind{document.Archive, document.ArchiveData, document.Verify})
 }
 
+func TestInterruptedRestoreOfASavedPlanIsRead(t *testing.T) {
+	p := decode[document.Plan](t, readFile(t, testdata, "undo-keys", "finishes.json"))
+	expectEqual(t, "the restored parts", p.CompletelyRestored(), []string{"application.shop", "volume.shop_data"})
+}
+
 func TestUndoOfASwarmIsRecognised(t *testing.T) {
 	b := decode[state.Backup](t, readFile(t, testdata, "undo-keys", "swarm-manifest.json"))
 	expectEqual(t, "whether the backup undoes a swarm's restore", b.IsUndoOfSwarm(), true)

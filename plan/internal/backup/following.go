@@ -110,7 +110,8 @@ func (p *Planner) announceBackupAfterRestore(n *cluster.Need, parts []state.Reve
 
 func (p *Planner) isStoppedForRestore(service string) bool {
 	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
-		return s.Kind == document.Quiesce && s.RestoresData() && slices.Contains(s.DataRestore.Services, service)
+		isStopOrStart := s.Kind == document.Quiesce || s.Kind == document.Resume && p.Plan.Finishes != nil
+		return isStopOrStart && s.RestoresData() && slices.Contains(s.DataRestore.Services, service)
 	})
 }
 

@@ -59,6 +59,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		if len(r.Excluded) == 0 {
 			why = "Data restore " + r.ID + " was interrupted. " + why
 		}
+		p.takeOverWhatIsRestored(r)
 		p.Data.PrepareStartWithoutGivenUpData(&rest)
 		p.Data.AddRestoreStep(through, document.Resume, document.Safe, data.ResumeTimeout, payload, "%s", why)
 		p.Data.ReportPostponedData(r.Backup, postponed)

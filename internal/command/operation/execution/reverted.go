@@ -17,7 +17,7 @@ func (a *activeRun) recordRestoredSources(ctx context.Context, seen *state.State
 	done.Steps = steps
 	parts := document.RevertedBy(&done, cluster.Join(a.ws.Config(), seen), a.ws.Now())
 	for i, part := range parts {
-		parts[i].IsComplete = slices.ContainsFunc(steps, func(step document.Step) bool {
+		parts[i].IsComplete = slices.ContainsFunc(done.WithInterruptedRestore().Steps, func(step document.Step) bool {
 			d := step.DataRestore
 			replacesAllFiles := d.Inside == nil && (d.Replace || d.Gone)
 			return d.Kind+"."+d.Name == part.ID && replacesAllFiles

@@ -53,7 +53,7 @@ func Of(progress execution.Progress) Summary {
 	s := Summary{UserTasks: progress.UserTasks}
 	for _, run := range progress.Runs {
 		if run.Purpose == execution.ForPlan && run.Undo != nil {
-			s.undo, s.undoesRollback = run.Undo, run.Plan.Rollback != nil
+			s.undo, s.undoesRollback = run.Undo, run.Plan.WithInterruptedRestore().Rollback != nil
 		}
 	}
 	return s
