@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state/walchain"
 	"github.com/requeen/requeen/plan/document"
@@ -70,6 +71,8 @@ type Replayed struct {
 	InvalidDatabases []string
 	// HasUnloggedTables reports that the server had unlogged tables at that time, which are now empty.
 	HasUnloggedTables bool
+	// PreparedTransactions were between the two phases of their commits at that time.
+	PreparedTransactions []database.PreparedTransaction
 }
 
 // WALDamagedError reports that a replay has met damage, which no retry can get past.

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -86,11 +88,32 @@ func (t *task) replays() (replays []ports.Replay) {
 				if r.HasUnloggedTables {
 					t.Note(t.Step, "The unlogged tables of %s are empty, because the WAL lacks their rows", planned.Database)
 				}
+				t.notePreparedTransactions(planned.Database, r.PreparedTransactions)
 				t.noteNewTimeline(db.Words(), r.StartedTimeline)
 			},
 		})
 	}
 	return replays
+}
+
+// notePreparedTransactions names the transactions that a replay has found prepared on a server.
+func (t *task) notePreparedTransactions(server string, all []database.PreparedTransaction) {
+	var pending []string
+	for _, prepared := range all {
+		name := fmt.Sprintf("%q in database %q", prepared.Name, prepared.Database)
+		switch {
+		case prepared.IsRolledBack:
+			t.Note(t.Step, "Rolled back the prepared transaction %s of %s, which was committed at that time", name, server)
+		case prepared.Database == "":
+			pending = append(pending, "see pg_prepared_xacts")
+		default:
+			pending = append(pending, name)
+		}
+	}
+	if len(pending) > 0 {
+		t.Note(t.Step, "%s has prepared transactions, as it had at that time: %s. They keep their locks. Unless their "+
+			"coordinator ends them, end each with COMMIT PREPARED or ROLLBACK PREPARED", server, words.List(pending))
+	}
 }
 
 // restoredPrimary returns the backup's records of the step's source, and of the named PostgreSQL primary in it.

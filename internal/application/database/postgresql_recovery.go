@@ -1,6 +1,7 @@
 package database
 
 import (
+	"encoding/hex"
 	"fmt"
 	"strconv"
 	"strings"
@@ -22,6 +23,9 @@ type Recovery struct {
 	// UnfinishedDrops may have begun before Stop, and have not committed by then. The replay fails if one of them has
 	// left a database unusable.
 	UnfinishedDrops []Drop
+	// UndoneCommit is the end of the COMMIT PREPARED record at exactly the target, or nil. It ends with the ID of the
+	// transaction, and perhaps with its name. The replay rolls that transaction back.
+	UndoneCommit []byte
 }
 
 // Drop is a transaction that may drop a database.
@@ -62,6 +66,9 @@ func (r Recovery) File() []byte {
 		}
 		file = append(file, '\n')
 	}
+	if len(r.UndoneCommit) > 0 {
+		file = fmt.Appendf(file, "undone %x\n", r.UndoneCommit)
+	}
 	if s := r.Settings; s.HaveChanged {
 		for i, name := range limitNames {
 			file = fmt.Appendf(file, "%s %d\n", name, s.HighestLimits[i])
@@ -83,6 +90,27 @@ type ReplayResult struct {
 	InvalidDatabases []string
 	// HasUnloggedTables reports that the replay has left some tables empty, because the WAL lacks their rows.
 	HasUnloggedTables bool
+	// PreparedTransactions were prepared at the end of the replay.
+	PreparedTransactions []PreparedTransaction
+}
+
+// PreparedTransaction is a transaction between the two phases of its commit.
+type PreparedTransaction struct {
+	// Name and Database are empty if the server could not be asked.
+	Name, Database string
+	// IsRolledBack reports that it is the transaction of Recovery.UndoneCommit. Any other is still pending.
+	IsRolledBack bool
+}
+
+// parsePreparedTransaction parses the words "pending" or "undone", the name and the database, both in hexadecimal.
+func parsePreparedTransaction(text string) PreparedTransaction {
+	outcome, text, _ := strings.Cut(text, " ")
+	name, database, _ := strings.Cut(text, " ")
+	decode := func(digits string) string {
+		decoded, _ := hex.DecodeString(digits)
+		return string(decoded)
+	}
+	return PreparedTransaction{Name: decode(name), Database: decode(database), IsRolledBack: outcome == "undone"}
 }
 
 // ParseReplayResult parses that output. isReplayed is false if the command has not started a timeline.
@@ -91,6 +119,8 @@ func ParseReplayResult(output string) (result ReplayResult, isReplayed bool) {
 		line = strings.TrimSuffix(line, "\n")
 		if name, isInvalid := strings.CutPrefix(line, "invalid "); isInvalid {
 			result.InvalidDatabases = append(result.InvalidDatabases, name)
+		} else if prepared, isPrepared := strings.CutPrefix(line, "prepared "); isPrepared {
+			result.PreparedTransactions = append(result.PreparedTransactions, parsePreparedTransaction(prepared))
 		} else if line == "unlogged" {
 			result.HasUnloggedTables = true
 		} else {

@@ -199,15 +199,20 @@ safe_time_of() { # OID XMAX
 	}
 }
 
+# export_rows writes the result of a query on the shared catalogs to WORK/rows, and fails if it is empty.
+export_rows() { # WORK QUERY
+	rm -f "$1/rows"
+	for opened in template1 postgres; do
+		echo "copy ($2) to '$1/rows'" | "$bin/postgres" --single -D "$1" "$opened" >"$1/log" 2>&1
+		! [ -s "$1/rows" ] || return 0
+	done
+	return 1
+}
+
 # check_databases fails if a replay up to a time has made a database unusable. It prints the other unusable databases:
 # those of the base backup, and all after a replay to the end of the WAL.
 check_databases() { # WORK
-	for opened in template1 postgres; do
-		echo "copy (select oid, xmax, datconnlimit, dattablespace, datname from pg_database) to '$1/databases'" |
-			"$bin/postgres" --single -D "$1" "$opened" >"$1/log" 2>&1
-		! [ -s "$1/databases" ] || break
-	done
-	if ! [ -s "$1/databases" ]; then
+	if ! export_rows "$1" 'select oid, xmax, datconnlimit, dattablespace, datname from pg_database'; then
 		[ -z "$(recorded drop)" ] || fail "its databases can't be listed: $(cause_in "$1/log")"
 		return 0
 	fi
@@ -217,7 +222,35 @@ check_databases() { # WORK
 			fail "DROP DATABASE $name had already begun at that time, so only an earlier time has that database${safe:+, such as $safe}"
 		fi
 		printf 'invalid %s\n' "$name"
-	done <"$1/databases"
+	done <"$1/rows"
+}
+
+# roll_back rolls back a prepared transaction. Its name is in hexadecimal, and its database is escaped as by COPY.
+roll_back() { # WORK XID NAME DATABASE
+	printf "rollback prepared E'%s'\n" "$(echo "$3" | sed 's/../\\x&/g')" |
+		"$bin/postgres" --single -D "$1" -- "$(printf %b "$4")" >"$1/log" 2>&1
+	for file in pg_twophase/*"$(printf %08X "$2")"; do
+		! [ -e "$file" ] || fail "the prepared transaction that was committed at that time can't be rolled back: $(cause_in "$1/log")"
+	done
+}
+
+# settle_prepared prints the prepared transactions. It rolls back the one whose commit the restore undoes. A coordinator
+# may still decide about the others.
+settle_prepared() { # WORK
+	[ -n "$(ls pg_twophase)" ] || return 0
+	undone=$(recorded undone)
+	columns="transaction, 'x' || encode(textsend(gid), 'hex'), encode(textsend(database::text), 'hex'), database"
+	if ! export_rows "$1" "select $columns from pg_prepared_xacts order by prepared"; then
+		[ -z "$undone" ] || fail "its prepared transactions can't be listed: $(cause_in "$1/log")"
+		echo 'prepared pending'
+		return 0
+	fi
+	while IFS='	' read -r xid name database_in_hex its_database; do
+		name=${name#x} outcome=pending
+		id=$(printf %08x "$xid" | sed 's/\(..\)\(..\)\(..\)\(..\)/\4\3\2\1/') # as the WAL has it
+		case $undone in *"$id" | *"$id$name"00) roll_back "$1" "$xid" "$name" "$its_database" && outcome=undone ;; esac
+		echo "prepared $outcome $name $database_in_hex"
+	done <"$1/rows"
 }
 
 # new_timeline prints the new timeline, or nothing if the data need none. With WAS-RUNNING 0 it leaves alone a directory
@@ -251,6 +284,7 @@ new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED LIBRARIES
 	[ -z "$end" ] || has_replayed_to "$end" || fail "the replay has ended at $fork, before the end of the stored WAL"
 	if [ -n "$followed" ]; then
 		check_databases "$2"
+		settle_prepared "$2"
 		# A tablespace's files end with this container.
 		[ -n "$is_temporary" ] || [ -z "$(ls pg_tblspc)" ] ||
 			fail "it had a tablespace at that time, and only a time before its creation or after its removal can be restored"

@@ -4,12 +4,15 @@ package postgresql
 
 import (
 	"fmt"
+	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/state/walchain"
 )
 
@@ -175,6 +178,43 @@ func TestReplayFollowsChangedSettings(t *testing.T) {
 		restored.stop("fast")
 		s.restoresOrders(restored, base, committed, "102")
 	}, 13, 18)
+}
+
+// TestReplayRollsBackTheUndoneTwoPhaseCommit uses awkward names, and a commit whose record is longer than a page. With
+// the level logical, that record also has the transaction's name.
+func TestReplayRollsBackTheUndoneTwoPhaseCommit(t *testing.T) {
+	for _, level := range []string{"replica", "logical"} {
+		forVersions(t, func(m *machine) {
+			s, base := m.newShopServer("max_prepared_transactions = 2", "track_commit_timestamp = on", "wal_level = "+level)
+			const odd = "-it's a\n\\ name"
+			s.query(`create database "` + odd + `"`)
+			inOdd := func(on server, statement string) string {
+				return on.queryIn("postgresql:///"+url.PathEscape(odd), statement)
+			}
+			s.queryIn("shop", "begin; insert into orders values (0); prepare transaction 'other'")
+			inOdd(s.server, `begin; do $$ begin for i in 1..200 loop execute format('create table t%s (n text)', i); end loop; end $$;
+				prepare transaction $x$`+odd+`$x$`)
+			s.queryIn("shop", "insert into orders values (-1)")
+			inOdd(s.server, "commit prepared $x$"+odd+"$x$")
+			micros, err := strconv.ParseInt(inOdd(s.server, "select (extract(epoch from pg_xact_commit_timestamp(xmin)) * 1e6)::bigint "+
+				"from pg_class where relname = 't1'"), 10, 64)
+			must(t, err)
+			s.queryIn("shop", "commit prepared 'other'")
+			s.nextSecond()
+			s.store()
+
+			restored := m.server("restored")
+			s.restoresOrders(restored, base, time.UnixMicro(micros), "101")
+			restored.expect("select gid from pg_prepared_xacts", "other")
+			want := []database.PreparedTransaction{{Name: "other", Database: "shop"}, {Name: odd, Database: odd, IsRolledBack: true}}
+			if got := s.lastReplay.PreparedTransactions; !slices.Equal(got, want) {
+				t.Errorf("the replay reports %+v", got)
+			}
+			if tables := inOdd(restored, "select count(*) from pg_class where relname = 't1'"); tables != "0" {
+				t.Error("the undone transaction is committed")
+			}
+		}, 13, 18)
+	}
 }
 
 func TestReplayReportsUnloggedTables(t *testing.T) {

@@ -149,7 +149,7 @@ func (e *Effects) replayStoredWAL(
 		return errors.New("its image has not replayed anything")
 	}
 	result.Number, result.InvalidDatabases = replayed.Timeline, replayed.InvalidDatabases
-	result.HasUnloggedTables = replayed.HasUnloggedTables
+	result.HasUnloggedTables, result.PreparedTransactions = replayed.HasUnloggedTables, replayed.PreparedTransactions
 	planned.Ended(result)
 	return nil
 }

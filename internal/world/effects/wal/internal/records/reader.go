@@ -35,15 +35,20 @@ const (
 // keptBytes is how much of a record is kept. The longest field of interest is the path of a tablespace.
 const keptBytes = 2048
 
+// tailBytes is how much of a record's end is kept: a transaction's ID, its name of up to 200 bytes, and its origin.
+const tailBytes = 4 + 200 + originBytes
+
+const originBytes = 16
+
 var (
 	order      = binary.LittleEndian
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 
-// record is the beginning of a WAL record.
+// record is the beginning and the end of a WAL record.
 type record struct {
-	start state.LSN
-	head  []byte
+	start      state.LSN
+	head, tail []byte
 }
 
 func (r record) xid() uint32 { return order.Uint32(r.head[4:]) }
@@ -85,6 +90,7 @@ type reader struct {
 	// These describe the record that is being read. missing is 0 between records.
 	start    state.LSN
 	head     [keptBytes]byte
+	tail     [tailBytes]byte
 	read     int
 	missing  int
 	checksum uint32
@@ -135,7 +141,7 @@ func (r *reader) readPage(start state.LSN, page []byte, offset int, visit func(r
 		if crc32.Update(r.checksum, castagnoli, r.head[:checksumOffset]) != order.Uint32(r.head[checksumOffset:]) {
 			return false, damagedAt(r.start)
 		}
-		complete := record{start: r.start, head: r.head[:min(r.read, keptBytes)]}
+		complete := record{start: r.start, head: r.head[:min(r.read, keptBytes)], tail: r.tail[max(tailBytes-r.read, 0):]}
 		if visit(complete); complete.kind() == segmentSwitch {
 			return true, nil
 		}
@@ -146,6 +152,9 @@ func (r *reader) readPage(start state.LSN, page []byte, offset int, visit func(r
 // add adds the next part of the current record. The checksum covers the record's header last.
 func (r *reader) add(part []byte) {
 	copy(r.head[min(r.read, keptBytes):], part)
+	if beforeTail := r.missing - tailBytes; beforeTail < len(part) {
+		copy(r.tail[max(-beforeTail, 0):], part[max(beforeTail, 0):])
+	}
 	inHeader := min(max(recordHeaderBytes-r.read, 0), len(part))
 	r.checksum = crc32.Update(r.checksum, castagnoli, part[inHeader:])
 	r.read, r.missing = r.read+len(part), r.missing-len(part)

@@ -61,6 +61,8 @@ type Scan struct {
 	// undatedXIDs lists those of them whose first record follows the last replayed commit, at lastCommit.
 	undatedXIDs []uint32
 	lastCommit  time.Time
+	// undoneCommit is database.Recovery.UndoneCommit.
+	undoneCommit []byte
 }
 
 // NewScan returns a scan of the WAL from the segment at start on. A zero target stands for all of that WAL. fork is the
@@ -96,6 +98,8 @@ func (s *Scan) visit(r record) {
 	switch k := r.kind(); {
 	case k.manager == databaseManager:
 		s.noteDrop(r.xid(), order.Uint32(r.data(4)))
+	case k == commitPrepared && timeOf(r).Equal(s.target):
+		s.hasPassedTarget, s.undoneCommit = true, slices.Clone(tailWithoutOrigin(r))
 	case s.hasPassedTarget:
 	case k == deleteRow && changesSharedCatalog(r):
 		s.noteDrop(r.xid(), 0)
@@ -160,7 +164,7 @@ func (s *Scan) Recovery(timeline int, end state.LSN) (database.Recovery, error) 
 	case s.next < end:
 		return recovery, damagedAt(s.next)
 	}
-	recovery.Stop, recovery.Settings = uint64(s.stop), s.replayed
+	recovery.Stop, recovery.Settings, recovery.UndoneCommit = uint64(s.stop), s.replayed, s.undoneCommit
 	for _, xid := range slices.Sorted(maps.Keys(s.drops)) {
 		recovery.UnfinishedDrops = append(recovery.UnfinishedDrops, s.drops[xid])
 	}
@@ -175,6 +179,16 @@ func timeOf(r record) time.Time {
 		offset = preparedAtOffset
 	}
 	return time.UnixMicro(postgreSQLEpoch + int64(order.Uint64(r.data(offset + 8)[offset:])))
+}
+
+// tailWithoutOrigin returns the end of a COMMIT PREPARED record, up to the transaction's ID or name. The lists before those
+// have no size limit, and their layout depends on the version.
+func tailWithoutOrigin(r record) []byte {
+	const flagsOffset, hasOriginFlag = 8, 1 << 5
+	if order.Uint32(r.data(flagsOffset + 4)[flagsOffset:])&hasOriginFlag != 0 {
+		return r.tail[:len(r.tail)-originBytes]
+	}
+	return r.tail
 }
 
 // sharedCatalog is how a block reference names the tablespace pg_global, and no database.

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"bytes"
 	"hash/crc32"
 	"slices"
 	"testing"
@@ -151,5 +152,23 @@ func TestScanListsUnfinishedDrops(t *testing.T) {
 	}
 	if err != nil || !slices.Equal(got.UnfinishedDrops, want) {
 		t.Errorf("the unfinished drops are %v, want %v; %v", got.UnfinishedDrops, want, err)
+	}
+}
+
+func TestScanFindsThePreparedTransactionAtTheTarget(t *testing.T) {
+	const xid, hasOriginFlag = "\x01\x02\x03\x04", 1 << 5
+	at := order.AppendUint64(nil, uint64(target.Sub(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)).Microseconds()))
+	for listBytes := 0; listBytes < 2*keptBytes; listBytes += 52 {
+		for flags, origin := range map[uint32][]byte{0: nil, hasOriginFlag: make([]byte, originBytes)} {
+			var l log
+			l.commit(1, time.Second) // The times of commits are not in order.
+			l.add(commitPrepared, 0, slices.Concat(at, order.AppendUint32(nil, flags), make([]byte, listBytes), []byte(xid), origin))
+			if got, err := l.scan(target); err != nil || !bytes.HasSuffix(got.UndoneCommit, []byte(xid)) {
+				t.Fatalf("after lists of %d bytes the commit ends with %x; %v", listBytes, got.UndoneCommit, err)
+			}
+			if got, _ := l.scan(target.Add(-time.Microsecond)); got.UndoneCommit != nil {
+				t.Fatal("a transaction counts as undone that was committed after the target")
+			}
+		}
 	}
 }
