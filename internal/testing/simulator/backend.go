@@ -92,6 +92,8 @@ type Fault struct {
 	LosesReply bool
 	// IsDenied makes the call fail for lack of permission, and not with a lost connection.
 	IsDenied bool
+	// StopsDockerOn names a host whose Docker stops before that call, which itself succeeds.
+	StopsDockerOn string
 }
 
 // Matches reports whether a call counts.

@@ -46,7 +46,7 @@ func (r *Run) requeen(fault Fault, args ...string) Result {
 	r.checkExitStatus(args)
 	r.checkRestarts()
 	r.checkLocksAreReleased(fault)
-	r.checkNoSurprise(tasks, copies)
+	r.checkNoSurprise(lists.Filter(tasks, func(t Task) bool { return t.Host != fault.StopsDockerOn }), copies)
 	r.checkDeletionAdvice()
 	r.checkPrintedRestores(args, began)
 	return r.last

@@ -54,6 +54,9 @@ var commandEvents = []event{
 	{usage: "fail-from NUMBER TEXT", isInstant: true, run: func(r *Run, a arguments) {
 		r.fault = Fault{Nth: a.number, Pattern: strings.Join(a.words, " "), Lasts: true}
 	}},
+	{usage: "stop-docker-at HOST NUMBER TEXT", isInstant: true, run: func(r *Run, a arguments) {
+		r.fault = Fault{Nth: a.number, Pattern: strings.Join(a.words, " "), StopsDockerOn: a.host.name}
+	}},
 	{usage: "deny-writes", isInstant: true, run: func(r *Run, _ arguments) {
 		r.fault = Fault{Nth: 1, Pattern: "storage write", Lasts: true, IsDenied: true}
 	}},

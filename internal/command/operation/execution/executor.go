@@ -66,6 +66,9 @@ func (e *Executor) Execute(ctx context.Context, prior PriorProgress, job Job, in
 		a.saveKnownBackupLists(ctx)
 	}
 	if !errors.Is(err, apply.ErrInterrupted) {
+		if endsApplyWithVerdict := len(result.Backups) > 0 && p.Recovery == nil && !job.IsBackupRun; endsApplyWithVerdict {
+			run.IsObservedAfterSteps = a.observeAfterBackup(ctx)
+		}
 		run.AtRiskApplications, run.HasPrintedBackupVerdict = a.printVerdictIfBackedUp(ctx, result)
 	}
 	run.UserTasks = a.findUserTasks(ctx, world, run)

@@ -83,6 +83,8 @@ type Run struct {
 	Err error
 	// Known includes the observations of the run.
 	Known observation.Knowledge
+	// IsObservedAfterSteps reports that the newest of them was made after the last step.
+	IsObservedAfterSteps bool
 
 	// EndedBeforePlanFileConfirmed reports that the run of a plan file has ended before the plan was confirmed, so that
 	// no step has begun.

@@ -239,12 +239,13 @@ func (k *check) observe(ctx context.Context, isFirst bool) (*state.State, error)
 	case isFirst && k.canReusePlanObservation():
 		return inventory, nil
 	}
-	seen, err := k.tracker.ObserveEngines(ctx)
-	if err != nil {
-		return nil, err
+	if isCurrent := isFirst && k.runs.isObservedAfterSteps; !isCurrent {
+		if _, err := k.tracker.ObserveEngines(ctx); err != nil {
+			return nil, err
+		}
 	}
-	st := *seen
-	st.Hosts = lists.Map(seen.Hosts, func(h state.Host) state.Host {
+	st := *k.tracker.Latest
+	st.Hosts = lists.Map(st.Hosts, func(h state.Host) state.Host {
 		if earlier := inventory.Host(h.Name); earlier != nil {
 			h.Storage = earlier.Storage
 		}

@@ -19,6 +19,8 @@ import (
 // runFacts is what the runs of a command have found out about the applications.
 type runFacts struct {
 	hasRunSteps bool
+	// isObservedAfterSteps is set if the last run has ended with an observation.
+	isObservedAfterSteps bool
 	// mayHaveStartedServices is set if a run has changed nodes or restored something, which may let any service start.
 	mayHaveStartedServices bool
 	// hasMadeCluster is set if a run has made a new cluster.
@@ -38,6 +40,7 @@ type runFacts struct {
 func summariseRuns(progress execution.Progress) runFacts {
 	facts := runFacts{hasRunSteps: progress.MayHaveChangedApplications()}
 	for _, run := range progress.Runs {
+		facts.isObservedAfterSteps = run.IsObservedAfterSteps
 		for _, pending := range run.UnrecordedPendingChecks {
 			facts.unrecordedPendingChecks = health.MergePendingChecks(&facts.unrecordedPendingChecks, pending)
 		}

@@ -41,6 +41,10 @@ var errInjected = errors.New("connection reset by peer")
 // call makes an outside call by running f with the cluster's lock. It returns errInjected if the fault hits the call.
 func (p *Process) call(name string, f func() error) error {
 	isHit := p.countCall(name)
+	if isHit && p.fault.StopsDockerOn != "" {
+		p.cluster.StopDocker(p.fault.StopsDockerOn)
+		isHit = false
+	}
 	if isHit && p.fault.IsDenied {
 		return fs.ErrPermission
 	}
