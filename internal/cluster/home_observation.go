@@ -69,6 +69,9 @@ func (f *homeFinder) bindingAndObservation(d serviceData) (binding.Binding, bind
 		if h.node != nil && needsComparison {
 			n.Comparison = f.compareWithBackups(d, h.node, isRestored)
 		}
+		if isHome && n.Directory != nil && n.Directory.Files != nil {
+			n.Database = f.compareDatabase(d, h.node, n.Directory.Files)
+		}
 		isOfInterest := n.LastWriteAt.After(b.WritesReviewedAt) || n.HasLocalFiles && b.Writers == "" && !o.IsVolume
 		if isOfInterest && !n.HasAssignedTask && !isHome {
 			n.IsUsedByOthers, n.MayBeUsedByOthers = f.isUsedByOthers(d, h.node)
@@ -125,6 +128,8 @@ func (f *homeFinder) nodeFacts(d serviceData, h listedHost, sentBackFrom []strin
 	if entry := f.membership.SwarmEntryByID(h.NodeID); entry != nil {
 		facts.IsSwarmMember = true
 		facts.MeetsConstraints = len(placement.UnsatisfiedConstraints(entry, state.OwnConstraints(d.service.Constraints))) == 0
+		tiedTo := string(state.HomeIn(d.service.Constraints))
+		facts.MayGetNextTask = facts.MeetsConstraints && (tiedTo == "" || tiedTo == entry.ID)
 		facts.IsNamedBySentBackLabel = len(sentBackFrom) > 0 && slices.Contains(sentBackFrom, f.Observed.NodeArgument(entry))
 	}
 	n, place := h.node, SourceFromID(d.sourceID)

@@ -62,7 +62,7 @@ func (dh *DataHomes) isAffectedBy(d *Source, h Home, faulty state.HomeDirectory)
 		return dh.readsDirectory(d, h.ID, faulty)
 	}
 	n := dh.membership.Node(d.Node)
-	isReplacedHere := faulty.Node == d.Node && faulty.Fault == state.DirectoryReplaced
+	isReplacedHere := faulty.Node == d.Node && faulty.Fault.IsOtherDirectory() && faulty.Fault.IsCertain()
 	return n != nil && isReplacedHere && dh.holdsDatabaseOf(h.Service, h.ID, n)
 }
 
@@ -98,6 +98,11 @@ func DescribeDirectoryFault(fault state.DirectoryFault, data, nodes string) stri
 	case state.DirectoryRecreated:
 		return "may have lost files of " + data + ": the volume on " + nodes +
 			" was recreated before any of them were backed up"
+	case state.DirectoryEmptied:
+		return "lacks the backed-up database in " + data + ": the directory on " + nodes + " was emptied or initialised again"
+	case state.DirectoryOverwritten:
+		return "may have an outdated copy of " + data + ": the directory on " + nodes +
+			" was replaced after the service had used another node's copy"
 	case state.DirectoryRemoved:
 		return "would start without its data: " + nodes + " no longer has " + data
 	}

@@ -41,8 +41,8 @@ type LocalDirectory struct {
 	// StartedBeforeMount are the names of the services whose running containers do not see the directory's file system,
 	// because it was mounted after they started.
 	StartedBeforeMount []string `json:"started_before_mount,omitempty"`
-	// Files summarises the directory's files. It is only present if the directory may have replaced the recorded one,
-	// and could be listed.
+	// Files summarises the directory's files. It is only present if the directory may have replaced the recorded one
+	// or lost its database, and could be listed.
 	Files *DirectoryFiles `json:"files,omitempty"`
 	// IsUnlisted reports that the attempt to list the directory's files has failed.
 	IsUnlisted bool `json:"is_unlisted,omitempty"`
@@ -81,6 +81,8 @@ type DirectoryFault string
 // These constants are the values of DirectoryFault.
 const (
 	DirectoryReplaced      DirectoryFault = "replaced"       // a new directory lacks most of the backed-up files
+	DirectoryEmptied       DirectoryFault = "emptied"        // the same directory no longer has the backed-up database
+	DirectoryOverwritten   DirectoryFault = "overwritten"    // a new directory may be a copy of another node's older one
 	DirectoryRecreated     DirectoryFault = "recreated"      // the volume was recreated before its first backup
 	DirectoryRemoved       DirectoryFault = "removed"        // the directory is gone, and no task will create it
 	DirectoryNotMounted    DirectoryFault = "not_mounted"    // the share is not mounted, so the directory is local
@@ -98,7 +100,12 @@ func (f DirectoryFault) IsCertain() bool {
 // IsOtherDirectory reports whether the directory may have replaced the one with the service's data. A backup of such a
 // directory must not displace the earlier backups.
 func (f DirectoryFault) IsOtherDirectory() bool {
-	return f == DirectoryReplaced || f == DirectoryUnverified
+	return f.LacksBackedUpData() || f == DirectoryOverwritten || f == DirectoryUnverified
+}
+
+// LacksBackedUpData reports whether the directory is known to have other content than its backup.
+func (f DirectoryFault) LacksBackedUpData() bool {
+	return f == DirectoryReplaced || f == DirectoryEmptied
 }
 
 // HomeDirectory records which directory holds a service's data on a node.

@@ -100,6 +100,17 @@ func (k Kind) HasInstanceID() bool {
 	return slices.ContainsFunc(identifierFiles, func(i identifierFile) bool { return i.kind == k.Name })
 }
 
+// IdentifierPath returns the path of the file with the identifier, relative to the data directory. It returns "" if the kind
+// has no such file, or if its name varies.
+func (k Kind) IdentifierPath() string {
+	for _, i := range identifierFiles {
+		if i.kind == k.Name && !strings.Contains(i.namePattern, "*") {
+			return path.Join(i.subdirectory, i.namePattern)
+		}
+	}
+	return ""
+}
+
 // InstanceFinder identifies database data directories from their files alone, so no server has to run. The zero value
 // is ready for use.
 type InstanceFinder struct {

@@ -234,6 +234,11 @@ func (d *eventDeriver) deriveApprovalEvents() {
 	if !slices.ContainsFunc(d.Nodes, hasRunningTask) { // a task that keeps crashing has a copy, too
 		chosen = d.nonHomeNodes(func(n Node) bool { return n.HasAssignedTask && n.HasLocalFiles })
 	}
+	if awaitsNode := !d.Service.HasPlacedTask && !d.Service.ExpectsNoTask; awaitsNode { // the same run may have drained it
+		if only := lists.Filter(d.Nodes, func(n Node) bool { return n.MayGetNextTask }); len(only) == 1 {
+			chosen = d.nonHomeNodes(func(n Node) bool { return n.MayGetNextTask && n.HasLocalFiles })
+		}
+	}
 	// A replica that does not run may still come back to its home.
 	areReplaced := len(chosen) > 0 && (d.Service.TaskCountIfAllRunning > 0 || !d.hasCopyPerReplica())
 	for _, c := range d.binding.homeCopies() {
@@ -245,7 +250,7 @@ func (d *eventDeriver) deriveApprovalEvents() {
 			}
 		case c.Fault == state.DirectoryRemoved, !n.HasAssignedTask && (areReplaced || n.IsUndeclaredAndDown):
 			d.emit(Event{Kind: HomeGivenUp, Host: c.Host, At: d.At.UTC()})
-		case n.Directory != nil && !n.directoryIdentity().Equal(c.Directory):
+		case n.Directory != nil && (!n.directoryIdentity().Equal(c.Directory) || c.Fault == state.DirectoryEmptied):
 			d.acceptAsHome(n)
 		}
 	}
@@ -260,7 +265,7 @@ func (d *eventDeriver) deriveApprovalEvents() {
 
 func (d *eventDeriver) acceptAsHome(n Node) {
 	e := Event{Kind: AcceptedByOperator, Host: n.Host, Directory: n.directoryIdentity()}
-	if n.BackedUpFiles != state.Present && !n.MatchesLastGoodBackup {
+	if n.BackedUpFiles != state.Present && !n.MatchesLastGoodBackup || n.Database.Presence == state.Absent {
 		e.At = d.At.UTC()
 	}
 	d.emit(e)

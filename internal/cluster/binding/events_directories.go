@@ -61,9 +61,21 @@ func (d *eventDeriver) homeDirectoryEvent(c Copy, n Node) Event {
 	case now.IsZero(): // missing files prove no loss, since the application may have deleted them
 		return Event{}
 	case now.Equal(c.Directory):
-		return lostOrFoundEvent(c, false, "")
+		return d.recordedDirectoryEvent(c, n)
 	}
 	return d.replacedDirectoryEvent(c, n)
+}
+
+// recordedDirectoryEvent returns the event for a home that still has the recorded directory: Lost if that has lost its
+// database, and no event if it is not known whether a lost database is back.
+func (d *eventDeriver) recordedDirectoryEvent(c Copy, n Node) Event {
+	db := n.Database
+	if isKnown := db.Presence == state.Present || db.Presence == state.Absent; !isKnown && c.Fault == state.DirectoryEmptied {
+		return Event{}
+	}
+	isAccepted := d.binding.NewDataSince.After(db.BackedUpAt)
+	isRestored := c.Role == Home && db.MayBeRestored && d.binding.LastRestoreID > db.BackedUpAt.UTC().Format(state.IDTime)
+	return lostOrFoundEvent(c, db.Presence == state.Absent && !isAccepted && !isRestored, state.DirectoryEmptied)
 }
 
 // lostOrFoundEvent returns DirectoryLost if isLost is true. Otherwise it returns DirectoryFound for a Missing copy, and
@@ -89,6 +101,8 @@ func (d *eventDeriver) replacedDirectoryEvent(c Copy, n Node) Event {
 		hasFiles = state.Unknown
 	case d.hasNoEarlierDirectory(c, n):
 		hasFiles = state.Present
+	case hasFiles == state.Present && d.mayBeOverwrittenByOtherCopy(c, n):
+		hasFiles, fault = state.Absent, state.DirectoryOverwritten
 	case hasFiles == state.Present:
 		hasFiles, fault = d.filePresenceInRecreatedVolume(c, n), state.DirectoryRecreated
 	}
@@ -96,6 +110,15 @@ func (d *eventDeriver) replacedDirectoryEvent(c Copy, n Node) Event {
 		state.Present: {Kind: DirectoryFound, Directory: n.directoryIdentity()},
 		state.Absent:  {Kind: DirectoryLost, DirectoryFault: fault},
 	}[hasFiles]
+}
+
+// mayBeOverwrittenByOtherCopy reports whether a home's new directory may be a copy of another one that the service has
+// used. An outdated copy has most of the backed-up files too, so only an operator can tell.
+func (d *eventDeriver) mayBeOverwrittenByOtherCopy(c Copy, n Node) bool {
+	if n.BackedUpAt.IsZero() || n.BackedUpAt.After(n.DirectoryCreatedAt) { // no backup is at stake, or one has accepted it
+		return false
+	}
+	return c.Fault == state.DirectoryOverwritten || d.binding.hasCopyWithRole(LastUsedOutsideHome, PossiblyMovedByHand, Diverged)
 }
 
 // hasNoEarlierDirectory reports whether a home has no recorded directory, and no backup shows that it had an earlier one.

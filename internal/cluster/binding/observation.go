@@ -63,6 +63,8 @@ type Node struct {
 	HasRunningContainer bool
 	// IsSwarmMember reports that the swarm lists the host, and MeetsConstraints that it fulfils the service's constraints.
 	IsSwarmMember, MeetsConstraints bool
+	// MayGetNextTask is MeetsConstraints, unless requeen has tied the service to another node.
+	MayGetNextTask bool
 	// IsNamedBySentBackLabel reports that the service's state.ReturnedToDataNodeLabel names the host: an operator has
 	// moved the service from this host back to its home.
 	IsNamedBySentBackLabel bool
@@ -96,6 +98,18 @@ type Node struct {
 	// Comparison is set only if the host has a task or is a home, and its directory is not the recorded one, or if a
 	// new restore has filled the directory.
 	Comparison
+	// Database is set only for a home whose files were listed.
+	Database DatabaseComparison
+}
+
+// DatabaseComparison is the result of looking for the backed-up database in a directory.
+type DatabaseComparison struct {
+	// Presence is Present if the directory has that database, or if the backup has none.
+	Presence   state.Presence
+	BackedUpAt time.Time
+	// MayBeRestored reports that a restore could have left the directory as it is: some backup has the database that is
+	// there now, or a dump for it.
+	MayBeRestored bool
 }
 
 // Comparison is the result of comparing a host's directory with the backups and with the home's directory.

@@ -78,7 +78,12 @@ func TestPointInTime(t *testing.T) {
 
 func newWALShop(t *testing.T) *walShop {
 	t.Helper()
-	options := lab.Options{Name: "pitr", Suite: "sid", Managers: 1, Workers: 1}
+	return newWALShopInLab(t, "pitr")
+}
+
+func newWALShopInLab(t *testing.T, name string) *walShop {
+	t.Helper()
+	options := lab.Options{Name: name, Suite: "sid", Managers: 1, Workers: 1}
 	s := &walShop{shop: &shop{swarm: newSwarm(t, options), manager: "m1", worker: "w1"}}
 	must(t, s.lab.ImportPostgreSQL(s.ctx, "w1", func(line string) { t.Log(line) }))
 	s.on("m1", `docker service create -d --no-resolve-image --name shop_db --label com.docker.stack.namespace=shop --dns 127.0.0.1 \

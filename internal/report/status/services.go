@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/rules/forecast"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/rules/verdict"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -70,7 +69,7 @@ func (j *judge) isReportedElsewhere(f health.Finding) bool {
 		hasOtherCopy := slices.ContainsFunc(j.cluster.Homes.All().OfService(f.Name), func(h cluster.Home) bool {
 			return len(h.MisplacedHosts)+len(h.ConflictingCopies) > 0
 		})
-		return f.DirectoryFault == state.DirectoryReplaced && !hasOtherCopy && verdict.AreAllSourcesSuspect(j.flaws, f.Data)
+		return f.DirectoryFault.LacksBackedUpData() && !hasOtherCopy && verdict.AreAllSourcesSuspect(j.flaws, f.Data)
 	}
 	waitsForExcludedData := func(r *cluster.PendingRestore) bool {
 		return r.HasOnlyExcludedSources() && slices.Contains(r.Waiting, f.Name)

@@ -16,7 +16,8 @@ import (
 // nothing can be restored to a share that is not mounted.
 var directoryFaultRepairOrder = []state.DirectoryFault{state.DirectoryNotMounted,
 	state.DirectoryMountedLate, state.DirectoryRemoved,
-	state.DirectoryReplaced, state.DirectoryRecreated, state.DirectoryUnverified, state.DirectoryMountsUnknown}
+	state.DirectoryReplaced, state.DirectoryEmptied, state.DirectoryOverwritten,
+	state.DirectoryRecreated, state.DirectoryUnverified, state.DirectoryMountsUnknown}
 
 // findDirectoryFault returns a finding for a service that runs on the right nodes, but whose directories there do not
 // hold its data, for example because a share is not mounted. isWrong is false if no directory has such a fault.
@@ -30,9 +31,11 @@ func (s *service) findDirectoryFault() (stray health.MisplacedService, isWrong b
 				stray.MissingSourceIDs = lists.AppendIfAbsent(stray.MissingSourceIDs, h.ID)
 				nodes = lists.AppendIfAbsent(nodes, d.Node)
 				n := c.Membership.Node(d.Node)
-				baselines = append(baselines, lostSourceBackup{
-					h.ID, cmp.Or(c.History.CopyWithExpectedFiles(h.ID, n), c.Homes.DumpOfFormerDirectory(s.Name, h.ID, n)),
-				})
+				held := cmp.Or(c.History.CopyWithExpectedFiles(h.ID, n), c.Homes.DumpOfFormerDirectory(s.Name, h.ID, n))
+				if fault == state.DirectoryEmptied {
+					held = c.History.NewestGoodCopyOn(h.ID, n)
+				}
+				baselines = append(baselines, lostSourceBackup{h.ID, held})
 			}
 		}
 		if len(nodes) == 0 {

@@ -28,7 +28,7 @@ func (j *judge) checkMisplacedServices() {
 			})
 		}
 		for _, d := range h.FaultyDirectories {
-			if isReported := d.Fault == state.DirectoryReplaced && AreAllSourcesSuspect(j.flaws, []string{h.ID}); !isReported {
+			if isReported := d.Fault.LacksBackedUpData() && AreAllSourcesSuspect(j.flaws, []string{h.ID}); !isReported {
 				j.addMisplacedFlaw(a, Flaw{Sources: []string{h.ID},
 					causeTemplate: a.Name + " " + cluster.DescribeDirectoryFault(d.Fault, sourcesPlaceholder, d.Node),
 					remedy:        "To see how to get its data back: requeen status", keySuffix: keySuffix})

@@ -106,7 +106,7 @@ func (h copyHistory) markSuspectIfDirectoryReplaced(d *state.BackupData) {
 		return
 	}
 	if isJudgedAsDatabase := d.IsSuspect() && len(d.Instances) > 0; !isJudgedAsDatabase {
-		d.Suspect = cmp.Or(d.Suspect, "was replaced or created again, and lacks most of the backed-up files")
+		d.Suspect = cmp.Or(d.Suspect, "was replaced or created again, and may lack the backed-up files")
 		d.Replaces = d.ID()
 	}
 }

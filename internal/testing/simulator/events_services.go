@@ -50,6 +50,10 @@ var serviceEvents = []event{
 		a.service.replicas = 0
 		r.removeVolume(a.service, "service scale --detach "+a.service.name+"=0")
 	}},
+	{usage: "empty-in-place SERVICE", needsManager: true, isHarmful: true, run: (*Run).emptyInPlace,
+		requires: func(r *Run, a arguments) bool {
+			return hasOwnData(r, a) && a.service.kind == kindDatabase && len(a.service.backedUp) > 0 && !a.service.hasOnlyDump
+		}},
 	{usage: "migrate-disk SERVICE", weight: 1, needsManager: true, requires: hasVolume, run: (*Run).migrateDisk},
 	{usage: "deploy-afresh SERVICE HOST", weight: 1, needsManager: true, requires: canDeployAfresh, run: func(r *Run, a arguments) {
 		s := a.service
@@ -182,6 +186,15 @@ func (r *Run) removeVolume(s *service, stop string) {
 	r.must(r.backend.Docker(on, "volume", "rm", s.volume()))
 	h.deleted = append(h.deleted, without(stored, r.storedWrites())...)
 	r.forgetLostCopies()
+}
+
+// emptyInPlace deletes the files in a database's volume. Its next task initialises another database there.
+func (r *Run) emptyInPlace(a arguments) {
+	task, stored := r.tasksOf(a.service)[0], r.storedWrites()
+	r.backend.Remove(task, task.Files...)
+	r.host(task.Host).deleted = append(r.host(task.Host).deleted, without(stored, r.storedWrites())...)
+	r.forgetLostCopies()
+	r.update(a.service, "--update-order stop-first --force")
 }
 
 // canDeployAfresh requires that the service's volume is the only one of its name, so that it starts with a new one.

@@ -106,6 +106,11 @@ func (r *Run) checkNeedsNoApproval(p *savedPlan) {
 func (r *Run) noteReported(alarm string) {
 	for _, s := range lists.Filter(r.services, func(s *service) bool { return mentions(alarm, s.name) }) {
 		s.wasReported = s.wasReported || len(s.diverged) > 0
+		for _, t := range r.tasksOf(s) {
+			if len(without(s.acknowledged, t.Files)) > 0 && strings.Contains(alarm, diag.DataLeftBehind) {
+				s.reportedTaskIDs = lists.AppendIfAbsent(s.reportedTaskIDs, t.ID)
+			}
+		}
 		if s.mirror == mirrorAppeared && strings.Contains(alarm, diag.DataLeftBehind) {
 			s.mirror = mirrorReported
 		}

@@ -54,6 +54,8 @@ type service struct {
 	// told the user of the second copy.
 	diverged    []string
 	wasReported bool
+	// reportedTaskIDs are the tasks that lacked acknowledged writes when an alarm said so. That covers their own writes.
+	reportedTaskIDs []string
 	// writers are the tasks that have made the diverged writes.
 	writers map[string]Task
 	// backedUp are the acknowledged writes as of the newest good backup.
@@ -160,7 +162,7 @@ func (r *Run) acknowledge(t Task) string {
 		s.acknowledged = append(s.acknowledged, name)
 	default:
 		s.diverged, s.cause = append(s.diverged, name), cmp.Or(s.cause, r.event)
-		s.writers[name] = t
+		s.writers[name], s.wasReported = t, s.wasReported || slices.Contains(s.reportedTaskIDs, t.ID)
 	}
 	return name
 }
@@ -221,7 +223,7 @@ func (r *Run) acceptCurrentData(s *service) {
 			s.acknowledged = t.writes()
 		}
 		s.acknowledged, s.discarded = intersection(s.acknowledged, t.Files), without(s.discarded, t.Files)
-		s.diverged, s.wasReported, s.cause = nil, false, ""
+		s.diverged, s.wasReported, s.reportedTaskIDs, s.cause = nil, false, nil, ""
 	}
 	s.backedUp = intersection(s.backedUp, s.acknowledged)
 }

@@ -28,12 +28,13 @@ const (
 )
 
 // observeDataDirectories returns the identity of each data directory on a host, for state.Storage.Directories. It lists
-// a directory's files only if the directory may have replaced a recorded one.
+// a directory's files only if the directory may have replaced a recorded one, or lost its database.
 func (l *look) observeDataDirectories(
-	ctx context.Context, m machine, s *state.State, h *state.Host,
+	ctx context.Context, m machine, s *state.State, h *state.Host, identifiers identifiersByLocation,
 ) (list []state.LocalDirectory) {
 	wanted := applications.DataDirectories(s.Swarm, h)
 	report := l.identifyDirectories(ctx, m, wanted)
+	withoutDatabase := l.sourceIDsWithoutTheirDatabase(ctx, m, wanted, identifiers)
 	for _, d := range wanted {
 		identity := report.IdentityByPath[d.Path.Path]
 		if d.Path.Server != "" {
@@ -47,7 +48,11 @@ func (l *look) observeDataDirectories(
 			}
 		}
 		copies := backupsToCompareWith(s, h, observed, len(d.TaskContainers) > 0)
-		if len(copies) > 0 || replacesRecordedVolume(s, h, observed) {
+		mayBeEmptied := mayHaveLostDatabase(s, h, d.SourceID, slices.Contains(withoutDatabase, d.SourceID))
+		if mayBeEmptied {
+			copies = backupEntriesThatMayContain(s, d.SourceID)
+		}
+		if len(copies) > 0 || mayBeEmptied || replacesRecordedVolume(s, h, observed) {
 			observed.Files = summarizeDirectoryFiles(ctx, m, d.Path.Path, identity.BornAt, copies)
 			observed.IsUnlisted = observed.Files == nil
 		}

@@ -30,6 +30,7 @@ func (l *look) observeStorageIfRequested(ctx context.Context, rows []row, s *sta
 		return
 	}
 	listed := applications.NewestBackupSources(s.Cluster, s.OwnRepositories())
+	identifiers := indexBackedUpIdentifiers(s.OwnRepositories())
 	recorded := append(applications.ShareAndExcludedPathsToInspect(s.Cluster, s.Repositories), l.o.Paths...)
 	for i := range rows {
 		r := &rows[i]
@@ -45,7 +46,7 @@ func (l *look) observeStorageIfRequested(ctx context.Context, rows []row, s *sta
 				return
 			}
 			if m, reached := l.ports.machine(r.host.Name); reached {
-				r.host.Storage.Directories = l.observeDataDirectories(ctx, m, s, &r.host)
+				r.host.Storage.Directories = l.observeDataDirectories(ctx, m, s, &r.host, identifiers)
 			}
 		})
 	}

@@ -79,8 +79,30 @@ func (p *Planner) raiseRiskOfCausingStep(r forecast.Result) {
 		p.Plan.GivenUp = append(p.Plan.GivenUp, r.Data...)
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.CausingStepID,
 			Text: r.Name + " " + r.Text, Remedy: "To let the service start without its data, approve this code."})
+		p.nameSurvivingCopies(r)
 	case step.Risk == document.Safe:
 		step.Risk = document.Interrupts
+	}
+}
+
+// nameSurvivingCopies adds a hazard for each copy that another node still has of data whose home is lost. It may be better
+// than nothing.
+func (p *Planner) nameSurvivingCopies(r forecast.Result) {
+	if !slices.ContainsFunc(r.HomeNodes, (*forecast.Node).WasLostBeforeChanges) {
+		return
+	}
+	for _, old := range p.Cluster.Locator.UnusedCopiesOutsideHomes() {
+		if !slices.Contains(r.Data, old.ID) {
+			continue
+		}
+		node, measures := old.Node.Declared.Name, "could not be measured"
+		if measured := old.Node.Host.Storage.Copy(old.ID); measured != nil && !measured.ChangedAt.IsZero() {
+			measures = measured.Words()
+		}
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: node,
+			Text: fmt.Sprintf("%s does not get the older copy of %s on %s, which %s.", r.Name, old.ID, node, measures),
+			Remedy: fmt.Sprintf("That copy is not deleted. To use it, first constrain the service to %s, and then: requeen apply %s",
+				node, cmdline.Approve(diag.DataLeftBehind+":"+old.ID))})
 	}
 }
 
