@@ -149,12 +149,12 @@ func DataRestoreCases() []Golden {
 		whole.want("prepare m2, archive m2, quiesce m1, archive-data w1+m1, verify m2, hold m2, fence m3, hold m1, fence m1, restore m2, start m2, init m2, join m3, join m1, rotate-join-tokens m2, await w1, restore-volume m1, restore-volume w1, resume m2, await-services m2, stop m1, archive m1, start m1, verify m1",
 			"RQ125", "RQ134", "RQ135", "RQ135", "RQ103"),
 		waiting("data-restore-cut", "A restore of data was cut: its services wait, and it is gone on with under its own name.", "volume.pgdata", nil).
-			want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ177", "RQ135"),
+			want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ561", "RQ135"),
 		waiting("data-restore-cut-stuck", "A restore of data was cut, and its backup is gone since.", "volume.pgdata", func(_ *state.State, b *state.Backup) { b.ID = "20250309T000000Z-0a1b2c" }).want("", "RQ217"),
 		deployed("data-restore-deployed", "A restore of data was cut, and docker stack deploy has let its service run since: whose data are worth more, requeen can't know.", nil).want("", "RQ293"),
 		without(deployed("data-restore-deployed-kept", "The same, and what is there is to be kept.", nil), "volume.pgdata").want("resume m1"),
 		deployed("data-restore-deployed-empty", "The same, and by the host's account there was nothing in place when the restore began.", wasEmpty).
-			want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ177", "RQ193", "RQ135"),
+			want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ561", "RQ193", "RQ135"),
 		deployed("data-restore-deployed-back", "The same, and the host had put the data back before.", func(st *state.State, r *state.RestoreRecord) {
 			wasEmpty(st, r)
 			st.Host("w1").DataRestores[0].Phase = state.RestoreDone

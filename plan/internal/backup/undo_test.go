@@ -31,8 +31,10 @@ func TestARestoreHasAnUndoOrSaysWhyNot(t *testing.T) {
 		"-as-of": {golden: "data-restore", why: "the repositories are read-only",
 			edit: func(in *plan.Input) { in.AsOf = state.TimeArgument(in.Now) }},
 		"full managers": {golden: "data-restore", why: "no manager's state can be copied", edit: func(in *plan.Input) {
-			for i := range in.State.Hosts {
-				in.State.Hosts[i].SwarmDir.FreeBytes = 3 << 20
+			for i, h := range in.State.Hosts {
+				if h.Engine.ControlAvailable {
+					in.State.Hosts[i].SwarmDir.FreeBytes = 3 << 20
+				}
 			}
 		}},
 		"a full repository": {golden: "data-restore", why: `repository "local" is full`,
