@@ -107,7 +107,7 @@ func TestKilledRunsAreFinishedOnAnotherMachine(t *testing.T) {
 		flags, wantOutput string
 	}{
 		{killedBackup, "", "Stored backup"},
-		{killedRestore, "-approve=RQ135", "Restored from backup 20260105T100215Z-a80c62"},
+		{killedRestore, "-approve=RQ135,RQ561", "Restored from backup 20260105T100215Z-a80c62"},
 		{killedRollback, "-approve=RQ135,RQ138 -restore=20260105T100215Z-5be61a -only=application.shop",
 			"-restore=20260105T100517Z-837117"}, // the backup from before the kill still undoes the rollback
 		{killedReboot, "-reboot -target=w1", "reboot the host"},
