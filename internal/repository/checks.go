@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/jsonlimit"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
@@ -134,7 +135,7 @@ func (r *Repository) readNote(ctx context.Context, o store.Object) (c laterCheck
 		return c, nil
 	case err != nil && !errors.Is(err, repoerr.ErrTooLong):
 		return c, fmt.Errorf("%s: %w", o.Key, err)
-	case err != nil || json.Unmarshal(data, &c) != nil:
+	case err != nil || jsonlimit.Unmarshal(data, &c) != nil:
 		damage := state.Drill{At: notedAt(o), Node: "this machine", Damaged: true,
 			Problem: "the result of its last check, " + path.Base(o.Key) + ", is corrupt"}
 		return laterChecks{Checked: &state.Checks{Drill: &damage}}, nil

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/jsonlimit"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/recipients"
 	"github.com/requeen/requeen/internal/repository/repoerr"
@@ -114,7 +114,7 @@ func checksOfCopy(c *state.Checks) *state.Checks {
 // withChecks is a manifest with other checks. One that this program would write otherwise stays as it is.
 func withChecks(raw []byte, checks *state.Checks) ([]byte, error) {
 	var m state.Backup
-	if err := json.Unmarshal(raw, &m); err != nil {
+	if err := jsonlimit.Unmarshal(raw, &m); err != nil {
 		return nil, err
 	}
 	if same, err := encodeManifest(m); err != nil || !bytes.Equal(same, raw) {

@@ -126,3 +126,16 @@ func TestListOrderAndProblems(t *testing.T) {
 		}
 	}
 }
+
+func TestAManifestWithTooManyItemsStopsNoListing(t *testing.T) {
+	r, root := newRepository(t)
+	storeDay(t, r, 1)
+	storeDay(t, r, 2)
+	spoil(t, filepath.Join(root, "prod", dayID(2), layout.ManifestName), func([]byte) []byte {
+		return []byte(`{"data":[` + strings.Repeat("{},", 2_700_000) + `{}]}`)
+	})
+	list, err := r.List(ctx)
+	if err != nil || len(list) != 2 || list[1].Problem != nil || !strings.Contains(list[0].Problem.Text, "too many items") {
+		t.Errorf("%v: %+v", err, list)
+	}
+}

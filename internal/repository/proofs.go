@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/jsonlimit"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
@@ -70,7 +71,7 @@ func (r *Repository) readDrillResults(ctx context.Context) (proofs []state.Proof
 			return nil, nil, err
 		}
 		var some []state.Proof
-		if json.Unmarshal(data, &some) == nil { // a corrupt file is skipped, so its applications are drilled again
+		if jsonlimit.Unmarshal(data, &some) == nil { // a corrupt file is skipped, so its applications are drilled again
 			proofs = append(lists.Map(some, state.Proof.Migrated), proofs...)
 		}
 	}

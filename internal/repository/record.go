@@ -3,11 +3,11 @@ package repository
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"io/fs"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/jsonlimit"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
@@ -71,7 +71,7 @@ func (w *manifestChecksUpdate) readAndApplyChange(ctx context.Context) (m state.
 	}
 	data, err := store.ReadAll(ctx, w.repo.store, w.repo.backupFileKey(w.backupID, layout.ManifestName), manifestLimit)
 	if err == nil {
-		err = json.Unmarshal(data, &m)
+		err = jsonlimit.Unmarshal(data, &m)
 	}
 	if err != nil {
 		return m, c, false, err

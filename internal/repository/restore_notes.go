@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/jsonlimit"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/repository/encryption"
@@ -77,7 +78,7 @@ func (r *Repository) decodeRestoreNotes(data []byte) (_ []state.RestoreNote, err
 		}
 	}
 	var file restoreNotesFile
-	if err := json.Unmarshal(data, &file); err != nil {
+	if err := jsonlimit.Unmarshal(data, &file); err != nil {
 		return nil, err
 	}
 	if file.FormatVersion != restoreNotesFormatVersion || file.Cluster != r.cluster {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/jsonlimit"
 	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
@@ -30,6 +31,9 @@ func sign(m state.Backup, key ed25519.PrivateKey) ([]byte, error) {
 // its signature does not hold, and what it gives was read out of the bytes that are
 // signed and no others.
 func (r *Repository) decodeManifest(data []byte) (b state.Backup, forged string, err error) {
+	if err := jsonlimit.Check[state.Backup](data); err != nil {
+		return b, "", err
+	}
 	if len(r.verify) > 0 {
 		b, forged, err = encryption.Verify(data, r.verify)
 	}

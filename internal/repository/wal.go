@@ -3,7 +3,6 @@ package repository
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/jsonlimit"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/repository/layout"
@@ -295,7 +295,7 @@ func (w WALArchive) decodeManifest(raw []byte) (m WALManifest, fault string) {
 		}
 		raw = signed
 	}
-	if err := json.Unmarshal(raw, &m); err != nil {
+	if err := jsonlimit.Unmarshal(raw, &m); err != nil {
 		return m, err.Error()
 	}
 	return m, ""

@@ -86,6 +86,10 @@ func (s *Commands) ShowBackup(ctx context.Context, opts ShowOptions, id string) 
 	if err != nil {
 		return err
 	}
+	if b.Problem != nil && b.FormatVersion == 0 {
+		return diag.Diagnostic{Severity: diag.Error, Code: b.Problem.Code, Summary: "Backup " + b.ID + " can't be shown",
+			Detail: words.Sentence(b.Problem.Text), Remedy: b.Problem.Remedy}
+	}
 	shown := shownBackup{Backup: b}
 	var secrets map[string][]byte
 	screen := s.ScreenOf(s.Out)

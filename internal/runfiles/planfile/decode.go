@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/jsonlimit"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -62,6 +63,9 @@ func Decode(encoded []byte) (p *document.Plan, digest string, err error) {
 	}
 	if version.FormatVersion != document.FormatVersion {
 		return nil, "", &VersionError{version.FormatVersion}
+	}
+	if err := jsonlimit.Check[document.Plan](whole); err != nil {
+		return nil, "", fmt.Errorf("the plan file can't be read: %w", err)
 	}
 	dec := json.NewDecoder(bytes.NewReader(whole))
 	dec.DisallowUnknownFields()

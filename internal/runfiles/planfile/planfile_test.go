@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/requeen/requeen/internal/base/jsonlimit"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -208,4 +209,13 @@ func FuzzDecode(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestAPlanWithTooManyItemsIsRefused(t *testing.T) {
+	for _, document := range documents(t) {
+		crafted := sealed(t, document, `"format_version"`, `"steps": [`+strings.Repeat("{},", 100_000)+`{}], "format_version"`)
+		if _, _, err := Decode(crafted); !errors.Is(err, jsonlimit.ErrTooManyItems) {
+			t.Fatalf("got %v", err)
+		}
+	}
 }

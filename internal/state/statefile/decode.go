@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/jsonlimit"
 	"github.com/requeen/requeen/internal/base/savedtext"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/statemgr"
@@ -57,8 +58,8 @@ func Decode(document []byte) (*Observation, error) {
 	if err := version(document); err != nil {
 		return nil, err
 	}
-	if countListItems(document) > maxListItems {
-		return nil, refuse("The observation is too large", fmt.Sprintf("Its lists have more than %d items.", maxListItems), again)
+	if err := jsonlimit.Check[Observation](document); err != nil {
+		return nil, refuse("The observation is too large", "It has too many items.", again)
 	}
 	dec := json.NewDecoder(bytes.NewReader(document))
 	dec.DisallowUnknownFields()
@@ -77,32 +78,6 @@ func Decode(document []byte) (*Observation, error) {
 		return nil, refuse("The observation can't be read", "The file has no observed_at, which a plan needs as its current time.", again)
 	}
 	return o, nil
-}
-
-// countListItems returns the number of items in all lists of a JSON document. An empty list counts as one.
-func countListItems(document []byte) (count int) {
-	var open []byte
-	for i := 0; i < len(document); i++ {
-		switch c := document[i]; c {
-		case '"':
-			for i++; i < len(document) && document[i] != '"'; i++ {
-				if document[i] == '\\' {
-					i++
-				}
-			}
-		case '[':
-			open, count = append(open, c), count+1
-		case '{':
-			open = append(open, c)
-		case ']', '}':
-			open = open[:max(0, len(open)-1)]
-		case ',':
-			if bytes.HasSuffix(open, []byte("[")) {
-				count++
-			}
-		}
-	}
-	return count
 }
 
 const again = "observe again: requeen observe -out FILE"

@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/atomicfile"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/jsonlimit"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -16,9 +17,6 @@ const FormatVersion = 1
 // MaxSize bounds a document. That of ten thousand nodes with their containers is
 // far below it.
 const MaxSize = 256 << 20
-
-// maxListItems bounds the items in all lists of a document. Three bytes of JSON can take a kilobyte of memory.
-const maxListItems = 1_000_000
 
 // Observation is the document.
 type Observation struct {
@@ -39,7 +37,7 @@ func Encode(st *state.State, toolVersion string) ([]byte, error) {
 	if err := enc.Encode(Observation{FormatVersion, toolVersion, *st}); err != nil {
 		return nil, err
 	}
-	if b.Len() > MaxSize || countListItems(b.Bytes()) > maxListItems {
+	if b.Len() > MaxSize || jsonlimit.Check[Observation](b.Bytes()) != nil {
 		return nil, errors.New("the observation exceeds the size limit for its file")
 	}
 	return b.Bytes(), nil

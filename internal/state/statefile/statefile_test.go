@@ -161,7 +161,7 @@ func TestRefused(t *testing.T) {
 		"an unknown key":   {replaced(`"tool_version"`, `"novel": {}, "tool_version"`), "an unknown field", "don't edit"},
 		"a deep one":       {replaced(`"swarm_dir": {`, `"swarm_dir": {"novel": 1,`), "an unknown field", "don't edit"},
 		"another type":     {replaced(`"hosts": [`, `"hosts": [3,`), "can't be read", "observe again"},
-		"a million hosts":  {replaced(`"hosts": [`, `"hosts": [`+strings.Repeat("{},null,", 500_000)), "is too large", "observe again"},
+		"empty hosts":      {replaced(`"hosts": [`, `"hosts": [`+strings.Repeat("{},null,", 50_000)), "is too large", "observe again"},
 		"no time":          {replaced(`"observed_at": "2025-03-10T03:00:00Z",`, ""), "can't be read", "observe again"},
 	} {
 		o, err := Decode([]byte(c.document))
