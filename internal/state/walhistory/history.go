@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -142,10 +144,13 @@ func (t Transaction) Restore(server string) cmdline.Restore {
 }
 
 // DumpedTable returns the only table that the transaction has changed, or "" if a dump needs the whole database. A dump
-// of a partitioned table would lack its rows.
+// of a partitioned table would lack its rows, and a name with control characters can't be pasted into a command.
 func (t Transaction) DumpedTable() string {
 	first := t.Changes[0]
 	if first.relation.File == 0 || first.MayBeRenamed || slices.ContainsFunc(t.Changes, func(c Change) bool { return c.Table != first.Table }) {
+		return ""
+	}
+	if !isPrintable(first.relation.Schema + first.relation.Name) {
 		return ""
 	}
 	return first.Table
@@ -154,9 +159,9 @@ func (t Transaction) DumpedTable() string {
 var plainNamePattern = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)
 
 // DumpCommand returns the command that exports what the transaction has changed as it was before, or "" if the database's
-// name is unknown.
+// name is unknown or can't be printed.
 func (t Transaction) DumpCommand(server string) string {
-	if t.Database == "" {
+	if t.Database == "" || !isPrintable(t.Database) {
 		return ""
 	}
 	line := []string{"requeen backup dump", state.TimeArgument(t.RestoreTo), words.Argument(server), cmdline.Flag("database", t.Database)}
@@ -169,6 +174,10 @@ func (t Transaction) DumpCommand(server string) string {
 		file = "dump"
 	}
 	return strings.Join(append(line, cmdline.Flag("out", file+".sql")), " ")
+}
+
+func isPrintable(name string) bool {
+	return utf8.ValidString(name) && !strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
 func quotedIdentifier(name string) string {

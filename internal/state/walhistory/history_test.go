@@ -46,6 +46,20 @@ func TestDumpQuotesNamesForPostgreSQLAndTheShell(t *testing.T) {
 	}
 }
 
+func TestDumpNamesNothingThatCannotBePasted(t *testing.T) {
+	for _, name := range []string{"two\nlines", "\x1b[31m"} {
+		dropped := transaction(1, Dropped, name)
+		dropped.Changes[0].relation = Relation{File: FirstUserOID, Name: name}
+		const want = `requeen backup dump 2027-01-04T10:01:00.000001Z shop_db -database=shop -out=shop.sql`
+		if got := dropped.DumpCommand("shop_db"); got != want {
+			t.Errorf("got %q", got)
+		}
+		if dropped.Database = name; dropped.DumpCommand("shop_db") != "" {
+			t.Errorf("got %q", dropped.DumpCommand("shop_db"))
+		}
+	}
+}
+
 func TestFirstLossNeedsACauseForEachTable(t *testing.T) {
 	history := History{Transactions: []Transaction{transaction(5, Dropped, "orders")}}
 	if loss := history.FirstLoss([]string{"coupons", "orders"}); loss != nil {
