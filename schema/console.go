@@ -55,7 +55,7 @@ func (c *Console) Eval(text string) (value string, ds diag.Diagnostics) {
 		}
 	}()
 	l := c.l
-	l.src[consoleFile] = []byte(text)
+	l.src[consoleFile], l.lines[consoleFile] = []byte(text), nil
 	expr := l.parseExpression(consoleFile, text)
 	if expr == nil {
 		return "", l.finish()

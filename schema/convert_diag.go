@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2"
 
@@ -142,7 +143,7 @@ func (l *loader) errFile(name, summary, detail, remedy string) {
 func (l *loader) place(d *diag.Diagnostic, at hcl.Range) {
 	r := toRange(at)
 	d.Subject = &r
-	d.Snippet = snippet(l.src[at.Filename], r)
+	d.Snippet = snippet(l.linesOf(at.Filename), r)
 	if l.hidden[at.Filename] {
 		d.Snippet = redacted
 	}
@@ -161,12 +162,19 @@ const (
 	snippetWidth = 200
 )
 
+// linesOf returns the lines of a file. Each file is split once, however many errors it has.
+func (l *loader) linesOf(name string) [][]byte {
+	if src := l.src[name]; l.lines[name] == nil && len(src) > 0 {
+		l.lines[name] = bytes.Split(bytes.TrimPrefix(src, []byte("\xef\xbb\xbf")), []byte("\n"))
+	}
+	return l.lines[name]
+}
+
 // snippet cuts the lines of a range out of a file.
-func snippet(src []byte, r diag.Range) string {
-	if len(src) == 0 || r.Start.Line < 1 {
+func snippet(lines [][]byte, r diag.Range) string {
+	if r.Start.Line < 1 {
 		return ""
 	}
-	lines := bytes.Split(bytes.TrimPrefix(src, []byte("\xef\xbb\xbf")), []byte("\n"))
 	last := max(r.End.Line, r.Start.Line)
 	if r.End.Column == 1 && last > r.Start.Line {
 		last-- // the range ends with the newline of the line before
@@ -177,7 +185,8 @@ func snippet(src []byte, r diag.Range) string {
 			out = append(out, "…")
 			break
 		}
-		out = append(out, shorten(string(bytes.TrimRight(lines[n-1], "\r"))))
+		line := bytes.TrimRight(lines[n-1], "\r")
+		out = append(out, shorten(string(line[:min(len(line), (snippetWidth+1)*utf8.UTFMax)])))
 	}
 	return strings.Join(out, "\n")
 }
@@ -226,7 +235,32 @@ func (l *loader) finish() diag.Diagnostics {
 		out = append(out, d)
 	}
 	out.Sort()
-	return out
+	return limitDiagnostics(out)
+}
+
+// maxDiagnostics is the number of errors, and of warnings, that are shown for a configuration.
+const maxDiagnostics = 100
+
+// limitDiagnostics keeps the first errors and warnings, and adds one of each that counts the others.
+func limitDiagnostics(all diag.Diagnostics) (kept diag.Diagnostics) {
+	counts := map[diag.Severity]int{}
+	for _, d := range all {
+		if counts[d.Severity]++; counts[d.Severity] <= maxDiagnostics {
+			kept = append(kept, d)
+		}
+	}
+	addRest := func(severity diag.Severity, name string) {
+		if count := counts[severity]; count > maxDiagnostics {
+			kept = append(kept, diag.Diagnostic{
+				Severity: severity, Summary: "Too many " + name,
+				Detail: fmt.Sprintf("Only the first %d of %d %s are shown.", maxDiagnostics, count, name),
+				Remedy: "Correct these to see the others.",
+			})
+		}
+	}
+	addRest(diag.Warning, "warnings")
+	addRest(diag.Error, "errors")
+	return kept
 }
 
 // scrub is the second line of defence: the first is that no sensitive value is

@@ -70,6 +70,13 @@ func (l *loader) limited(expr hclsyntax.Expression, ctx *hcl.EvalContext) (v cty
 }
 
 func (l *loader) tooLarge(expr hclsyntax.Expression) {
+	if l.meter.isExhausted {
+		const summary = "Values are too large together"
+		if !slices.ContainsFunc(l.diags, func(d diag.Diagnostic) bool { return d.Summary == summary }) {
+			l.err(expr.Range(), summary, "With this expression, the configuration's values exceed the limit.", tooLargeRemedy)
+		}
+		return
+	}
 	l.err(expr.Range(), "Value is too large", "The result of this expression is too large for a configuration.", tooLargeRemedy)
 }
 

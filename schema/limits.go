@@ -34,6 +34,8 @@ type meter struct {
 	made  int
 	tests int // of the expression that is evaluated now
 	over  bool
+	// isExhausted reports that the values which are kept leave no room for more.
+	isExhausted bool
 }
 
 // spend ends the evaluation once too much was made: HCL goes on after an error.
@@ -49,16 +51,27 @@ func (m *meter) within(expr hclsyntax.Expression, evaluate func() bool) (fits bo
 	if writesHugeNumber(expr) {
 		return false
 	}
+	before := m.made
 	defer func() {
 		if r := recover(); r != nil && !m.over {
 			panic(r)
 		}
 		if fits = fits && !m.over; !fits {
-			*m = meter{}
+			m.discardSince(before)
 		}
 	}()
 	m.tests = 0
 	return evaluate()
+}
+
+// discardSince stops counting what a failed expression has made, unless the earlier values are what left it no room.
+func (m *meter) discardSince(before int) {
+	m.over = false
+	if m.made > maxMade && before > maxMade/2 {
+		m.isExhausted = true
+	} else {
+		m.made = before
+	}
 }
 
 // metered is an expression whose value is counted: the body or the condition of a for, or a part of a text.

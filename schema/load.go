@@ -30,9 +30,10 @@ type loader struct {
 	files        []File
 	configs      []parsedFile
 	varFiles     []parsedFile
-	src          map[string][]byte // for snippets, by the name in diagnostics
-	hidden       map[string]bool   // whose text must not be shown
-	broken       bool              // something was not read: what seems to be missing may be there
+	src          map[string][]byte   // for snippets, by the name in diagnostics
+	lines        map[string][][]byte // caches linesOf
+	hidden       map[string]bool     // whose text must not be shown
+	broken       bool                // something was not read: what seems to be missing may be there
 	brokenFile   map[string]bool
 	brokenValues bool // the same of a variable file
 	syntax       hcl.Diagnostics
@@ -84,7 +85,7 @@ func Load(dir string, opts Options) (cfg *Config, ds diag.Diagnostics) {
 func newLoader(opts Options) *loader {
 	l := &loader{
 		environ: environMap(opts.Environ), inputs: inputList(opts), outside: opts.AllowOutside, warnMissing: opts.WarnMissing,
-		src: map[string][]byte{}, hidden: map[string]bool{}, brokenFile: map[string]bool{},
+		src: map[string][]byte{}, lines: map[string][][]byte{}, hidden: map[string]bool{}, brokenFile: map[string]bool{},
 		blocks: map[string][]*hclsyntax.Block{}, variables: map[string]*variable{}, badVars: map[string]bool{}, unquotedAt: map[hcl.Range]string{},
 		localDefs: map[string]*localDef{}, shown: map[string]bool{}, revealed: map[string]bool{},
 		backupAt: map[string]backupPlaces{}, cfg: &Config{},

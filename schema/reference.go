@@ -201,7 +201,7 @@ If a file's whole content or decoded JSON is passed to it, backups include that 
 const referenceLimits = `
 ## Limits
 
-requeen rejects a configuration that exceeds these limits, and reports the location:
+requeen rejects a configuration that exceeds these limits, and reports the location. It shows at most 100 errors:
 
 | item | limit |
 |---|---|

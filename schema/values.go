@@ -68,7 +68,7 @@ func inputList(o Options) []Input {
 func (l *loader) textValue(v *variable, text, from string) func() {
 	text = string(savedtext.ToUTF8WithUnixNewlines([]byte(text))) // a form in a browser ends lines as Windows does
 	return func() {
-		l.src[from] = []byte(text)
+		l.src[from], l.lines[from] = []byte(text), nil
 		l.hidden[from] = v.sensitive
 		whole := hcl.Range{Filename: from, Start: hcl.InitialPos, End: hcl.Pos{Line: 1, Column: 1 + len(text), Byte: len(text)}}
 		if !v.typed || v.typ.IsPrimitiveType() {
