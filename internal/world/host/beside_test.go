@@ -69,3 +69,17 @@ func TestBesideADeadShare(t *testing.T) {
 		t.Errorf("the share was asked: %q", asked)
 	}
 }
+
+func TestBesideADeadShareWithTheTimeoutOfUutils(t *testing.T) {
+	f := newFakeHost(t)
+	place, share := f.path("srv/pg"), f.path("share")
+	write(t, place+"/1", "", 0o600)
+	write(t, f.path("mounts"), "25 1 8:1 / / rw - ext4 /dev/sda1 rw\n40 25 0:50 / "+share+" rw - nfs4 nas:/x rw\n", 0o600)
+	write(t, f.path("bin/timeout"), "#!/bin/sh\nshift 3\ncase $* in *"+share+"/*) echo asked >>"+f.path("asked")+
+		"; exit 124 ;; esac\nexec \"$@\"\n", 0o700)
+	f.host.Env = append(f.host.Env, "mount_table="+f.path("mounts"))
+	_, err := f.host.Beside(t.Context(), "machine1", place, []string{share + "/a", share + "/b"})
+	if asked, _ := os.ReadFile(f.path("asked")); string(asked) != "asked\n" || err != nil {
+		t.Errorf("%v; the share was asked: %q", err, asked)
+	}
+}

@@ -71,3 +71,24 @@ func TestAPauseEnds(t *testing.T) {
 		})
 	}
 }
+
+// The engine may still carry out a pause that it has not answered in time. GNU's timeout exits with 137, and that of
+// uutils with 124.
+func TestALatePauseKeepsItsTimer(t *testing.T) {
+	for _, status := range []string{"137", "124"} {
+		t.Run(status, func(t *testing.T) {
+			h, calls := pausingHost(t)
+			timeout := `#!/bin/sh
+				case $* in *" pause "*) exit ` + status + ` ;; *" unpause "*) exit 1 ;; *status=paused*) exit 0 ;; esac
+				shift 3; exec "$@"`
+			bin := filepath.Dir(os.Getenv("machine_file"))
+			if err := os.WriteFile(filepath.Join(bin, "timeout"), []byte(timeout), 0o755); err != nil {
+				t.Fatal(err)
+			}
+			err := h.WhilePaused(t.Context(), pausingMachine, []string{"runs"}, time.Minute, func() {})
+			if err == nil || calls() != "timer;" {
+				t.Errorf("%v, after %s", err, calls())
+			}
+		})
+	}
+}

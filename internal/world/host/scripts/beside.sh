@@ -20,6 +20,7 @@ ask() { # COMMAND…: sets said to its output; 137 where it gives no answer
 	case $ends in 'ends '*) ;; *) return 137 ;; esac
 	said=${said%"$ends"}
 	said=${said%"$newline"}
+	[ "$ends" != 'ends 124' ] || return 137 # as the timeout of uutils reports a kill
 	return "${ends#ends }"
 }
 mount_of() { # PATH: sets mount

@@ -33,7 +33,10 @@ fi
 if resumed=$(engine unpause $ours 2>&1); then
 	systemctl --no-block stop "$unit.timer"
 else # the timer tries again, unless it could only end the next pause. One that was not answered in time may still come
-	[ "$pending" != 137 ] && left=$(engine ps --quiet --filter=status=paused "$@") && [ -z "$left" ] && systemctl --no-block stop "$unit.timer"
+	case $pending in
+	124 | 137) ;; # the timeout of uutils, and GNU's
+	*) left=$(engine ps --quiet --filter=status=paused "$@") && [ -z "$left" ] && systemctl --no-block stop "$unit.timer" ;;
+	esac
 	[ "$status" != 0 ] || status=101 said=$resumed
 fi
 [ "$status" != 101 ] || refuse 101 "the pause has failed: $(reason "$said")"

@@ -31,8 +31,9 @@ systemd-run --quiet --collect --unit="$unit" --on-active=$((seconds + 15)) --tim
 	"$(command -v docker)" -H "$socket" unpause $containers || refuse 101 "no timer can be set that ends the pause"
 trap '' HUP INT PIPE TERM
 tar_options
+has_paused=
 # shellcheck disable=SC2086
-said=$(timeout 10 docker -H "$socket" pause $containers 2>&1) &&
+said=$(timeout 10 docker -H "$socket" pause $containers 2>&1) && has_paused=1 &&
 	said=$(oom_score 1000 && set -f && existing | timeout -s KILL "$seconds" tar $options --one-file-system "$@" --null --no-unquote --files-from=- 2>&1 >&3)
 status=$?
 # shellcheck disable=SC2086
@@ -40,7 +41,7 @@ resumed=$(docker -H "$socket" unpause $containers 2>&1) && systemctl --no-block 
 ended=$?
 trap - HUP INT PIPE TERM
 
-[ "$status" != 137 ] || refuse 101 "its files were not copied within $seconds s, or memory ran out"
+case $has_paused/$status in 1/124 | 1/137) refuse 101 "its files were not copied within $seconds s, or memory ran out" ;; esac
 [ "$status" = 0 ] || refuse 101 "the pause has failed with status $status: $(reason "$said")"
 [ "$ended" = 0 ] || refuse 101 "a container has ended in the pause: $(reason "$resumed")"
 exec cat <&4
