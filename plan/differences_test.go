@@ -268,3 +268,18 @@ func TestNoDifference(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyManagersAreComparedWithTheListenAddress(t *testing.T) {
+	for _, c := range []struct{ declared, managers string }{
+		{"10.0.0.11:2377", "10.0.0.11:2377"}, {"[fd00::11]:2377", "[fd00::11]:2377"}, {"[::]:2377", "0.0.0.0:2377"},
+	} {
+		cfg, st := shaped(t)
+		cfg.Cluster.ListenAddr = c.declared
+		for _, name := range []string{"m1", "m2", "m3"} {
+			st.Host(name).SwarmDir.ListenAddr = c.managers
+		}
+		if list := cluster.Differences(cfg, st); len(list) > 0 {
+			t.Errorf("%+v: %+v", c, list)
+		}
+	}
+}

@@ -43,7 +43,7 @@ var clusterSpec = &blockSpec{
 		{name: "rebalance", typ: "list of strings", def: "none", doc: "Services whose tasks are spread over all nodes again after new nodes have joined.", effect: "The plan in which the nodes join ends with a forced update of each service. Until then the new nodes have the label `io.requeen.rebalance`, so that an interrupted run can be finished.",
 			misuse: []string{"an invalid or duplicate service name"}},
 		{name: "listen_addr", typ: "address or interface, with or without a port", def: asItIs, doc: "Where managers listen, such as `0.0.0.0:2377`, `eth0` or `[::]:2377`. The port is 2377 if you give none.", effect: madeWith,
-			misuse: []string{"a hostname, or an invalid port", "a single machine's address when several nodes are declared (warning)"}},
+			misuse: []string{"a hostname, or an invalid port", "a single machine's address when several managers are declared (warning)"}},
 		{name: "data_path_addr", typ: "address or interface", def: asItIs, doc: "The address or interface for overlay network traffic.", effect: madeWith,
 			misuse: []string{"a port, an unspecified address", "a single machine's address when several nodes are declared (warning)"}},
 		{name: "data_path_port", typ: "number", def: asItIs, doc: "The UDP port for overlay network traffic.", effect: fixed,

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
+
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // What an engine has where a new swarm is given nothing else.
@@ -158,16 +160,18 @@ func (l *loader) checkMask(at hcl.Range, p netip.Prefix, mask field[int64]) {
 
 // checkOneMachine warns of an address that only one of the nodes can have.
 func (l *loader) checkOneMachine() {
-	if len(l.nodes) < 2 {
-		return
-	}
 	host, _, _ := net.SplitHostPort(l.cfg.Cluster.ListenAddr)
+	managers := lists.Count(l.cfg.Nodes, func(n Node) bool { return n.Role == RoleManager })
 	for _, x := range []struct {
-		name, addr string
-		at         hcl.Range
-	}{{"listen_addr", host, l.clusterAt.listen}, {"data_path_addr", l.cfg.Cluster.DataPathAddr, l.clusterAt.dataPath}} {
-		if a, err := netip.ParseAddr(x.addr); err == nil && !a.IsUnspecified() {
-			l.warn(x.at, "Address belongs to only one machine", fmt.Sprintf("%s applies to every node, but only one of the %d can have %s.", x.name, len(l.nodes), a), "Write the name of an interface, which can have a different address on each node.")
+		name, addr, kind string
+		count            int
+		at               hcl.Range
+	}{
+		{"listen_addr", host, "manager", managers, l.clusterAt.listen},
+		{"data_path_addr", l.cfg.Cluster.DataPathAddr, "node", len(l.nodes), l.clusterAt.dataPath},
+	} {
+		if a, err := netip.ParseAddr(x.addr); err == nil && !a.IsUnspecified() && x.count > 1 {
+			l.warn(x.at, "Address belongs to only one machine", fmt.Sprintf("%s applies to every %s, but only one of the %d can have %s.", x.name, x.kind, x.count, a), "Write the name of an interface, which can have a different address on each node.")
 		}
 	}
 }

@@ -220,7 +220,8 @@ func (dr *Drift) addressDifferences(n *Node) []Unmet {
 				"Otherwise let the node leave and join again with --advertise-addr. " +
 				"Demote a manager first and promote it afterwards, one at a time."})
 	}
-	if want := dr.Declared.Cluster.ListenAddr; want != "" && (d.ListenAddr != "" || d.AdvertiseAddr != "") {
+	isManager := n.Declared.Role == schema.RoleManager || n.Entry.Role == schema.RoleManager // Workers don't listen.
+	if want := dr.Declared.Cluster.ListenAddr; want != "" && isManager && d.ListenAddr+d.AdvertiseAddr != "" {
 		if have := cmp.Or(d.ListenAddr, DefaultListen); !sameEndpoint(want, have) {
 			list = append(list, joinSettingDifference(n, "listen_addr", have, want))
 		}
@@ -253,7 +254,8 @@ func sameEndpoint(declared, have string) bool {
 		return declared == have
 	}
 	a, b := net.ParseIP(host), net.ParseIP(haveHost)
-	return port == havePort && (a == nil || b == nil || a.Equal(b))
+	areWildcards := a.IsUnspecified() && b.IsUnspecified() // Both 0.0.0.0 and :: listen on IPv4 and IPv6.
+	return port == havePort && (a == nil || b == nil || a.Equal(b) || areWildcards)
 }
 
 // OnManager is a remedy that is a command.

@@ -42,6 +42,8 @@ type Host struct {
 	Addresses []InterfaceAddress `json:"addresses,omitempty"`
 	// TakenPorts are those on which something listens, as 80/tcp or 127.0.0.1:80/tcp. A host without the program ss reports none.
 	TakenPorts []string `json:"taken_ports,omitempty"`
+	// LacksSystemPaths are the paths of an operating system that stacks often mount, and that this host does not have.
+	LacksSystemPaths []string `json:"lacks_system_paths,omitempty"`
 	// IDRanges are those of its engine's userns-remap.
 	IDRanges IDRanges `json:"id_ranges,omitzero"`
 	// IsSandbox reports that it is the sandbox of a drill, whose settings nobody can change.

@@ -118,6 +118,21 @@ const (
 	Absent  Presence = "absent"
 )
 
+// IsAddressOfOneHost reports whether a listen address names an IP address that only one host can have.
+func IsAddressOfOneHost(address string) bool {
+	ip := net.ParseIP(HostOf(address))
+	return ip != nil && !ip.IsUnspecified()
+}
+
+// ListenAddrForRole returns the address on which a node with the given role listens when it joins, or "" for Docker's
+// default. A worker gets the cluster's address for its promotion, unless that is a manager's own.
+func ListenAddrForRole(declared, role string) string {
+	if role != RoleManager && IsAddressOfOneHost(declared) {
+		return ""
+	}
+	return declared
+}
+
 // HostOf is an address without its port.
 func HostOf(address string) string {
 	if host, _, err := net.SplitHostPort(address); err == nil {

@@ -515,11 +515,10 @@ var codes = []Code{
 			"it. Or a published port is already in use on the host, or the host does not have an address that the " +
 			"cluster block names.",
 		"Correct that setting on the new host or in the configuration, then plan again."},
-	{HostDiffers, Destructive, "A new host changes addresses",
+	{HostDiffers, Destructive, "A new host differs from the old one",
 		"The swarm's traffic would use a different network than before, such as the internet. Or containers would " +
-			"get different addresses.",
-		"To keep the current addresses, use the setting that the plan suggests. If you want the change, approve this " +
-			"code."},
+			"get different addresses, or lack a file of the operating system that they mount.",
+		"To remove the difference, follow the plan's advice. If you want the change, approve this code."},
 	{VolumeInTheWay, Hazard, "The new node already has a volume with that name",
 		"No running container uses the existing volume. The cut-over sets its files aside, and deletes nothing.",
 		"If you need those files, copy them first."},

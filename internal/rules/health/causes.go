@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -70,9 +71,13 @@ func (j *judge) setReplicaCountsAndState(f *Finding, a *state.Application, r rep
 		f.markMissingImagePathOrNode(LacksImage, image, "the image "+image+" is missing",
 			"Push, build or load the image."+j.restoreMissingHint())
 	case missingMountSourcePattern.MatchString(a.Failure):
-		f.markMissingImagePathOrNode(LacksSource, missingMountPath(a),
-			"the mounted path "+cmp.Or(missingMountPath(a), "of a volume")+" is missing",
-			"Create the path on the node."+j.restoreMissingHint())
+		path, remedy := missingMountPath(a), "Create the path on the node."
+		if path == "" || applications.MayHoldApplicationData(path, "") {
+			remedy += j.restoreMissingHint()
+		} else {
+			remedy = "It belongs to the operating system, so no backup has it. Create it on the node, or remove the mount."
+		}
+		f.markMissingImagePathOrNode(LacksSource, path, "the mounted path "+cmp.Or(path, "of a volume")+" is missing", remedy)
 	case plugins.Exists():
 		f.markMissingImagePathOrNode(LacksNode, missingPluginPattern.FindString(a.Failure),
 			plugins.Cause(), plugins.InstallAdvice()+thenApplySuffix)

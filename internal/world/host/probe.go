@@ -205,6 +205,7 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 		SwarmDir:  swarmDir(v),
 	}
 	addNetworkFactsAndSubordinateIDs(&f.Host, v)
+	f.Host.LacksSystemPaths = slices.Collect(strings.FieldsSeq(v["lacks_system_paths"]))
 	f.Host.HostKeys, f.Host.LacksZones = ssh.Fingerprints(hostKeys), lackedZones
 	f.Host.Service.Holds, f.Host.Service.Databases = decodeAll(holds), databases
 	f.Host.SetAsides = append(setAsides(asides), parseDataAsides(dataAsides)...)

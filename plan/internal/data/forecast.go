@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/forecast"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/newhost"
 )
 
 // RecordRecoveryForecast records in the plan what a recovery does to each service and container. It returns the
@@ -199,6 +200,11 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 		isNeeded := m.Type == state.MountBind && m.ReadOnly && applications.MayHoldApplicationData(m.Source, "")
 		if isNeeded && areAllHostsWithoutSwarmState(takers) && !isRestored && !p.mountNeedsNoRestore(r, m) {
 			f.Problems = append(f.Problems, m.Source+" is not restored, and must exist on the service's host")
+		}
+	}
+	for _, n := range lists.Filter(takers, func(n TargetNode) bool { return n.Declared != nil }) {
+		for _, lacking := range newhost.LackingSystemPaths(&n.Declared.Host, a.Mounts) {
+			f.Problems = append(f.Problems, "it mounts "+lacking+", which "+n.Declared.Declared.Name+" lacks")
 		}
 	}
 	if r.From != nil {

@@ -31,6 +31,7 @@ func (p *DestinationResolver) CheckReplacementHosts(
 				Cluster:               p.Cluster.Declared.Cluster,
 				OldNode:               p.nodeAtBackupTime(b, f.Name, f.NodeID),
 				NewHost:               &f.Successor.Host,
+				NewRole:               f.Successor.Declared.Role,
 				AllRestoredServices:   services,
 				AllRestoredContainers: containers,
 			})...)

@@ -233,7 +233,7 @@ func CheckJoinable(membership *cluster.Membership, n *cluster.Node) *cluster.Unm
 		return &cluster.Unmet{Code: diag.LiveRestore, Remedy: diag.Remedy(diag.LiveRestore),
 			Reason: fmt.Sprintf("%s's engine has live-restore turned on, which prevents it from joining a swarm.", name)}
 	}
-	if m := newhost.CheckHostHasClusterAddresses(membership.Declared.Cluster, &n.Host); m != nil {
+	if m := newhost.CheckHostHasClusterAddresses(membership.Declared.Cluster, &n.Host, n.Declared.Role); m != nil {
 		return &cluster.Unmet{Code: diag.HostUnfit, Reason: m.Reason, Remedy: m.Remedy}
 	}
 	for _, m := range membership.UnmatchedEntriesAt(n.Declared.Address) {

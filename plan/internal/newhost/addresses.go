@@ -71,9 +71,10 @@ func suggestInterfaceSetting(h *state.Host, attribute, former string, isSeparate
 }
 
 // CheckHostHasClusterAddresses returns a Difference if the cluster block's listen_addr or data_path_addr names an
-// address or interface that the host does not have, and nil otherwise.
-func CheckHostHasClusterAddresses(c schema.Cluster, h *state.Host) *Difference {
-	for _, setting := range [][2]string{{"listen_addr", c.ListenAddr}, {"data_path_addr", c.DataPathAddr}} {
+// address or interface that the host does not have, and nil otherwise. role is the one that the host is to have.
+func CheckHostHasClusterAddresses(c schema.Cluster, h *state.Host, role string) *Difference {
+	listen := state.ListenAddrForRole(c.ListenAddr, role)
+	for _, setting := range [][2]string{{"listen_addr", listen}, {"data_path_addr", c.DataPathAddr}} {
 		name, wanted := setting[0], state.HostOf(setting[1])
 		mayBeForwarded := name == "data_path_addr" && wanted == h.Address
 		hasIt := slices.ContainsFunc(h.Addresses, func(a state.InterfaceAddress) bool {

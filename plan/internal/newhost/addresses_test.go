@@ -31,3 +31,14 @@ func TestAnAddressBehindANATNeedsOneOfTheHostsOwn(t *testing.T) {
 		}
 	}
 }
+
+func TestAWorkerNeedsNoManagersAddress(t *testing.T) {
+	h := &state.Host{Name: "w1", Addresses: []state.InterfaceAddress{{Interface: "eth0", Prefix: "10.0.0.21/24"}}}
+	for _, listen := range []string{"10.0.0.11:2377", "[fd00::11]:2377"} {
+		for role, isRefused := range map[string]bool{state.RoleManager: true, state.RoleWorker: false} {
+			if d := CheckHostHasClusterAddresses(schema.Cluster{ListenAddr: listen}, h, role); (d != nil) != isRefused {
+				t.Errorf("a %s with %s: %+v", role, listen, d)
+			}
+		}
+	}
+}

@@ -19,6 +19,7 @@ type HostReplacement struct {
 	Cluster schema.Cluster
 	OldNode state.BackupNode
 	NewHost *state.Host
+	NewRole string // NewRole is the role that the new host is to have.
 	// AllRestoredServices and AllRestoredContainers list everything that is restored, on any node.
 	AllRestoredServices   []state.Application
 	AllRestoredContainers []state.BackupContainer
@@ -38,12 +39,12 @@ func (s HostReplacement) Differences() (list []Difference) {
 	if s.NewHost.IsSandbox {
 		return nil
 	}
-	found := []*Difference{s.checkMountsInOldDataRoot(), s.checkPortConflicts()}
+	found := []*Difference{s.checkMountsInOldDataRoot(), s.checkPortConflicts(), s.checkSystemPaths()}
 	if s.NeedsFileOwnershipCheck {
 		found = append(found, CheckUserNamespaceRemap(s.OldNode, s.NewHost))
 	}
 	if s.NewHost.Fresh() { // A member of the swarm keeps its addresses.
-		found = append(found, CheckHostHasClusterAddresses(s.Cluster, s.NewHost),
+		found = append(found, CheckHostHasClusterAddresses(s.Cluster, s.NewHost, s.NewRole),
 			s.checkAddressBecomesPublic(), s.checkListenAddressWidens(),
 			s.checkDataPathAddressDropped(), s.checkBridgeAddressSettings())
 	}
@@ -150,6 +151,51 @@ func (s HostReplacement) checkMountsInOldDataRoot() *Difference {
 			fmt.Sprintf(`write "data-root": %q into`, was)),
 		IsApprovable: isOnlyRead,
 	}
+}
+
+// checkSystemPaths returns a Difference if services or containers of the old node mount a path of the operating system
+// that the host lacks, and nil otherwise. It is approvable, so that one such service can't block a recovery.
+func (s HostReplacement) checkSystemPaths() *Difference {
+	var reasons, missing []string
+	check := func(user string, mounts []state.DataMount) {
+		if paths := LackingSystemPaths(s.NewHost, mounts); len(paths) > 0 {
+			reasons = append(reasons, fmt.Sprintf("%s mounts %s.", user, words.List(paths)))
+			missing = lists.AppendIfAbsent(missing, paths...)
+		}
+	}
+	for _, a := range s.AllRestoredServices {
+		if s.ranOnOldNode(a) {
+			check(a.Name, a.Mounts)
+		}
+	}
+	for _, c := range s.containersOfOldNode() {
+		if c.Running {
+			check(c.Name, c.Mounts)
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	remedy := fmt.Sprintf("To go on without them, approve this code. Otherwise create %s on %s.",
+		words.List(missing), s.NewHost.Name)
+	if slices.Contains(missing, "/etc/timezone") {
+		remedy += " For the time zone, run there as root: timedatectl show -p Timezone --value >/etc/timezone"
+	}
+	return &Difference{
+		Reason: fmt.Sprintf("%s lacks files of the operating system, which no backup holds, so what mounts them "+
+			"may not start. %s", s.NewHost.Name, strings.Join(reasons, " ")),
+		Remedy:       remedy,
+		IsApprovable: true,
+	}
+}
+
+// LackingSystemPaths returns the bind-mounted paths of the operating system that a host is known to lack.
+func LackingSystemPaths(h *state.Host, mounts []state.DataMount) []string {
+	return lists.Filter(h.LacksSystemPaths, func(lacking string) bool {
+		return !h.IsSandbox && slices.ContainsFunc(mounts, func(m state.DataMount) bool {
+			return m.Type == state.MountBind && state.IsPathWithin(m.Source, lacking)
+		})
+	})
 }
 
 // checkPortConflicts returns a Difference if another process on the host listens on a port that the applications

@@ -257,7 +257,7 @@ func (p *forceNewClusterStrategy) notReadyToForce(n *cluster.Node) *cluster.Unme
 	}
 	declaredCluster := p.Cluster.Declared.Cluster
 	if m := cmp.Or(
-		newhost.CheckHostHasClusterAddresses(declaredCluster, &n.Host),
+		newhost.CheckHostHasClusterAddresses(declaredCluster, &n.Host, state.RoleManager),
 		newhost.CheckInitAddressIsUnambiguous(declaredCluster, &n.Host),
 	); m != nil {
 		return &cluster.Unmet{Code: diag.HostUnfit, About: p.LeaderGoal(), Node: n.Declared.Name, Reason: m.Reason, Remedy: m.Remedy}

@@ -444,6 +444,7 @@ func (p *Mover) reportTargetHostDifferences(m *cluster.Move) {
 		s := newhost.HostReplacement{
 			Cluster: p.Cluster.Declared.Cluster,
 			NewHost: h,
+			NewRole: p.Cluster.Membership.Node(moved.Name).Declared.Role,
 			OldNode: state.BackupNode{
 				Name:   moved.Name,
 				NodeID: moved.ID,

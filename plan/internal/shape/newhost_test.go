@@ -111,9 +111,14 @@ func TestANewHostIsComparedWithTheOldOne(t *testing.T) {
 		"a port on another address": {edit: func(s *succession) {
 			s.ports, s.next.TakenPorts = []string{"127.0.0.1:53/udp"}, []string{"127.0.0.53:53/udp", "53/tcp"}
 		}},
-		"the lost host's listen_addr": {func(s *succession) { s.cluster = `listen_addr = "10.0.0.99"` }, diag.HostUnfit, `listen_addr = "eth0:2377"`},
-		"an interface that is there":  {edit: func(s *succession) { s.cluster, s.old.SwarmDir.DataPathAddr = `data_path_addr = "eth1"`, "10.9.0.1" }},
-		"a separate data path":        {func(s *succession) { s.old.SwarmDir.DataPathAddr = "10.9.0.1" }, diag.HostDiffers, `data_path_addr = "eth1"`},
+		"a mounted file of the system": {func(s *succession) {
+			s.next.LacksSystemPaths = []string{"/etc/timezone", "/dev/dri"}
+			s.service.Mounts = append(s.service.Mounts, plantest.BindMounts("/etc/timezone")...)
+		}, diag.HostDiffers, "mounts /etc/timezone."},
+		"a file of the system that nothing mounts": {edit: func(s *succession) { s.next.LacksSystemPaths = []string{"/etc/timezone"} }},
+		"the lost host's listen_addr":              {func(s *succession) { s.cluster = `listen_addr = "eth7"` }, diag.HostUnfit, `listen_addr = "eth0:2377"`},
+		"an interface that is there":               {edit: func(s *succession) { s.cluster, s.old.SwarmDir.DataPathAddr = `data_path_addr = "eth1"`, "10.9.0.1" }},
+		"a separate data path":                     {func(s *succession) { s.old.SwarmDir.DataPathAddr = "10.9.0.1" }, diag.HostDiffers, `data_path_addr = "eth1"`},
 		"a narrow listen address": {func(s *succession) { s.old.SwarmDir.HasRaft, s.old.SwarmDir.ListenAddr = true, "10.0.0.99:2377" },
 			diag.HostDiffers, "would listen on all"},
 		"a public address": {func(s *succession) {

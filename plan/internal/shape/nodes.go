@@ -328,7 +328,7 @@ func (s *changePlanner) move(n *cluster.Node) {
 // then, and its labels and availability.
 func (s *changePlanner) keptWithJoin(n *cluster.Node) []cluster.Goal {
 	goals := []cluster.Goal{cluster.GoalRole(n), cluster.GoalLabels(n), cluster.GoalAvailability(n)}
-	if want := s.Cluster.Declared.Cluster.ListenAddr; want != "" {
+	if want := s.Cluster.Declared.Cluster.ListenAddr; want != "" && n.Declared.Role == schema.RoleManager {
 		goals = append(goals, cluster.GoalFixed(n, "listen_addr", want))
 	}
 	if want := s.Cluster.Declared.Cluster.DataPathAddr; want != "" {

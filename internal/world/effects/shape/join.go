@@ -43,7 +43,7 @@ func (room *Effects) JoinNode(ctx context.Context, s ports.Shape) error {
 	if err != nil {
 		return err
 	}
-	listen := cmp.Or(room.Reach.ListenAddr, engine.DefaultListenAddr)
+	listen := cmp.Or(state.ListenAddrForRole(room.Reach.ListenAddr, s.Role), engine.DefaultListenAddr)
 	_, port, err := net.SplitHostPort(listen)
 	if err != nil {
 		return err
@@ -168,7 +168,7 @@ func (room *Effects) CheckPort(ctx context.Context, s ports.Shape) error {
 	}
 	dir := s.Host.SwarmDir
 	if joins := s.Entry == ""; joins || dir.AdvertiseAddr+dir.ListenAddr == "" {
-		dir = state.SwarmDir{ListenAddr: room.Reach.ListenAddr}
+		dir = state.SwarmDir{ListenAddr: state.ListenAddrForRole(room.Reach.ListenAddr, s.Role)}
 	}
 	address, port := s.Host.Address, dir.Port()
 	var answer ssh.TCPAnswer

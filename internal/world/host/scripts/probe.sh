@@ -218,6 +218,14 @@ printf 'addresses='
 ip -o address 2>/dev/null | base64 -w 0
 printf '\nlisteners='
 ss -lntu 2>/dev/null | base64 -w 0
+# Stacks often mount these, no backup stores them, and not every system has them.
+printf '\nlacks_system_paths='
+for path in /etc/timezone /etc/localtime /etc/lsb-release /etc/os-release /etc/mtab /etc/fstab /etc/hostname \
+	/etc/ssl/certs /etc/ssl/certs/ca-certificates.crt /etc/docker /etc/docker/daemon.json /usr/share/zoneinfo /usr/bin/docker \
+	/lib/modules /var/log/journal /run/log/journal /run/udev /run/dbus /var/run/dbus /dev/disk /dev/dri /dev/fuse /dev/kmsg \
+	/dev/net/tun; do
+	[ -e "$path" ] || printf '%s ' "$path"
+done
 echo
 [ "$load" != loaded ] || say_failure
 
