@@ -83,7 +83,7 @@ func TestAScheduleNamesWhatItsRunsLack(t *testing.T) {
 	in.Config.Backups[0].Incremental, in.State.Restic = true, restic
 	in.State.Host("w1").System, in.State.Host("w1").Restic = "linux/arm64", state.Restic{}
 	p := withoutArm(t, in)
-	for code, remedy := range map[string]string{diag.HelperMissing: armRemedy, diag.ResticMissing: "apt install restic"} {
+	for code, remedy := range map[string]string{diag.HelperMissing: armRemedy, diag.ResticMissing: "restic/releases"} {
 		if !slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool {
 			return h.Code == code && h.Node == "w1" && strings.Contains(h.Remedy, remedy)
 		}) {

@@ -102,7 +102,7 @@ var applicationsSpec = &blockSpec{
 }`,
 }
 
-func (l *loader) readApplications(c *content, isIncremental bool) *Applications {
+func (l *loader) readApplications(c *content) *Applications {
 	a := &Applications{
 		Images:       ImagesAll,
 		Timeout:      l.readDataTimeout(c),
@@ -126,7 +126,7 @@ func (l *loader) readApplications(c *content, isIncremental bool) *Applications 
 	a.Include = l.readIncludePatterns(c)
 	a.MayShrink = l.readMayShrinkPatterns(c)
 	a.MayShrinkFiles = l.readFilePatterns(c, "may_shrink_files")
-	l.readPauseSettings(c, a, isIncremental)
+	l.readPauseSettings(c, a)
 	return a
 }
 
@@ -189,7 +189,7 @@ func isValidFilePattern(pattern string) bool {
 }
 
 // writeApplications writes an applications block as HCL, without the attributes that have their default values.
-func (w *sourceWriter) writeApplications(a *Applications, isIncremental bool) {
+func (w *sourceWriter) writeApplications(a *Applications) {
 	if a == nil {
 		return
 	}
@@ -208,9 +208,7 @@ func (w *sourceWriter) writeApplications(a *Applications, isIncremental bool) {
 	if a.Timeout != DefaultDataTimeout {
 		in.duration("timeout", a.Timeout)
 	}
-	if isIncremental {
-		in.writePauseAttributes(a)
-	}
+	in.writePauseAttributes(a)
 	if in.b.Len() == 0 {
 		w.b.WriteString("applications {}\n")
 	}

@@ -91,7 +91,7 @@ func (l *loader) readBackups() {
 		}
 		out.Data, at.data = l.readData(c)
 		if a := c.blocks["applications"]; len(a) > 0 {
-			out.Applications = l.readApplications(l.read(applicationsSpec, a[0]), out.Incremental)
+			out.Applications = l.readApplications(l.read(applicationsSpec, a[0]))
 		}
 		if k := c.blocks["keep"]; len(k) > 0 {
 			out.Keep = l.readKeep(l.read(keepSpec, k[0]))

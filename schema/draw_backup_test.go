@@ -58,7 +58,7 @@ func drawParts(t *rapid.T, cfg *Config, b *Backup) {
 			Timeout: rapid.SampledFrom([]time.Duration{DefaultDataTimeout, time.Second, 36 * time.Hour}).Draw(t, "time for each source"),
 		}
 	}
-	if b.Incremental = rapid.Bool().Draw(t, "incremental"); b.Incremental && b.Applications != nil {
+	if b.Incremental = rapid.Bool().Draw(t, "incremental"); b.Applications != nil {
 		b.Applications.PauseMax = rapid.SampledFrom([]time.Duration{0, DefaultPauseMax, time.Second}).Draw(t, "pause_max")
 	}
 	if rapid.Bool().Draw(t, "copies") {

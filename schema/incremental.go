@@ -26,18 +26,16 @@ var incrementalAttrs = []attrSpec{
 }
 
 var pauseAttrs = []attrSpec{
-	{name: "consistency", typ: `"paused" or "live"`, def: `"paused" with incremental, else "live"`,
+	{name: "consistency", typ: `"paused" or "live"`, def: `"paused"`,
 		doc: "How to copy a volume or directory that changes while it is read. `paused`: the changed files are read " +
 			"again while the containers that mount it are paused, which gives a point-in-time copy. `live`: it is " +
 			"read once, and nothing is paused.",
-		misuse: []string{"anything else", "`paused` in a backup that is not incremental"}},
+		misuse: []string{"anything else"}},
 	{name: "pause_max", typ: "duration", def: `"30s"`,
 		doc: "How long the containers of a source may be paused. A copy that takes longer is still stored, but is " +
 			"marked as not being a point-in-time copy.",
 		misuse: []string{"less than a second, or more than an hour", "with consistency set to `live`"}},
 }
-
-const requiresIncrementalRemedy = "Add incremental = true to the backup block, or remove this line."
 
 // readIncremental reads a backup block's attributes incremental and direct into out, and the position of direct into
 // at.
@@ -48,7 +46,8 @@ func (l *loader) readIncremental(c *content, out *Backup, at *backupPlaces) {
 	at.direct = direct.at
 	if out.Direct && !out.Incremental {
 		l.err(direct.at, "direct without incremental",
-			"Hosts write to the storage themselves only in an incremental backup.", requiresIncrementalRemedy)
+			"Hosts write to the storage themselves only in an incremental backup.",
+			"Add incremental = true to the backup block, or remove this line.")
 	}
 }
 
@@ -69,19 +68,13 @@ func (l *loader) rejectDirectToFileRepositories(b Backup, at backupPlaces) {
 }
 
 // readPauseSettings sets a.PauseMax from the attributes consistency and pause_max, and reports invalid combinations.
-func (l *loader) readPauseSettings(c *content, a *Applications, isIncremental bool) {
+func (l *loader) readPauseSettings(c *content, a *Applications) {
 	consistency := l.choice(c, "consistency", "consistency", []string{ConsistencyPaused, ConsistencyLive}, scope{})
 	limit := l.str(c, "pause_max", scope{})
 	switch {
-	case consistency == ConsistencyPaused && !isIncremental:
-		l.err(c.attrs["consistency"].Expr.Range(), "Pause without incremental",
-			"A full archive would keep the containers paused for the whole read.", requiresIncrementalRemedy)
 	case limit.ok && consistency == ConsistencyLive:
 		l.err(limit.at, "pause_max without a pause", `Nothing is paused with consistency = "live".`,
 			"Remove one of the two lines.")
-	case limit.ok && !isIncremental:
-		l.err(limit.at, "pause_max without a pause", "Only an incremental backup pauses containers for their files.",
-			requiresIncrementalRemedy)
 	case limit.ok:
 		d, ok := l.duration(limit, "pause_max")
 		if ok && (d < time.Second || d > time.Hour) {
@@ -90,7 +83,7 @@ func (l *loader) readPauseSettings(c *content, a *Applications, isIncremental bo
 				`Write a duration such as "30s".`)
 		}
 		a.PauseMax = d
-	case isIncremental && consistency != ConsistencyLive:
+	case consistency != ConsistencyLive:
 		a.PauseMax = DefaultPauseMax
 	}
 }
@@ -104,8 +97,7 @@ func (w *sourceWriter) writeIncrementalAttributes(b *Backup) {
 	}
 }
 
-// writePauseAttributes writes the attribute consistency or pause_max of an incremental backup, unless the default
-// applies.
+// writePauseAttributes writes the attribute consistency or pause_max, unless the default applies.
 func (w *sourceWriter) writePauseAttributes(a *Applications) {
 	switch a.PauseMax {
 	case 0:

@@ -203,7 +203,7 @@ func (w *sourceWriter) backup(b *Backup, o SourceOptions) {
 		swarm.text("consistency", b.Consistency)
 	}
 	w.nested("swarm", swarm)
-	w.writeApplications(b.Applications, b.Incremental)
+	w.writeApplications(b.Applications)
 	w.data(b.Data)
 	if b.Keep != nil {
 		w.nested("keep", keepSource(b.Keep))

@@ -346,7 +346,7 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 	a.PrintfWrappedUnlessJSON("Wrote %s: the swarm %s with %s and %s.\n\n", path, made.Config.Cluster.ID, words.Count(managers, "manager", "managers"), words.Count(len(made.Config.Nodes)-managers, "worker", "workers"))
 	if !in.ForRecovery {
 		a.FullWidthScreen(a.Out).WriteFirstBackupSources(used)
-		notes := append([]string{retentionSummary(made.Config.Backups[0].Keep)}, oneTimeSetupAdvice(made.Config, managers)...)
+		notes := append([]string{retentionSummary(made.Config.Backups[0].Keep)}, oneTimeSetupAdvice(made.Config, managers, made.ResticLack)...)
 		if used != nil {
 			if d := status.EstimateInitialDownloads(made.Config, used); d.IsWorthReducing() {
 				notes = append(notes, d.String())

@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/initialize"
 	"github.com/requeen/requeen/internal/command/initialize/pipeline"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -138,16 +139,15 @@ func scheduleRepositoryAdvice(cfg *schema.Config) string {
 
 // oneTimeSetupAdvice returns advice on permanent properties of a new configuration, such as having only one manager.
 // Only init prints this advice; plans and status don't repeat it.
-func oneTimeSetupAdvice(cfg *schema.Config, managers int) (advice []string) {
-	if b := cfg.Backups[0]; b.Incremental {
-		advice = append(advice, fmt.Sprintf(
-			`A container whose files change while they are read is paused, for %s at most. `+
-				`To never pause: applications { consistency = "live" }`,
-			words.Span(b.Applications.PauseMax)))
-	} else if b.Schedule != nil && b.Schedule.Period() <= time.Hour {
-		advice = append(advice, "Each backup is a full copy, and the schedule makes 24 or more a day. "+
-			"The comment on the backup block says how to store only changes.")
+func oneTimeSetupAdvice(cfg *schema.Config, managers int, lack state.ResticLack) (advice []string) {
+	if lack.Exists() {
+		advice = append(advice, "Each backup is a full copy, because "+lack.Words(),
+			"To store only changes, then add this line to the backup block: incremental = true")
 	}
+	advice = append(advice, fmt.Sprintf(
+		`A container whose files change while they are read is paused, for %s at most. `+
+			`To never pause: applications { consistency = "live" }`,
+		words.Span(cfg.Backups[0].Applications.PauseMax)))
 	if managers == 1 {
 		advice = append(advice, "The swarm has one manager. If that host dies, only the backups are left. "+
 			"Three managers survive the loss of one.")

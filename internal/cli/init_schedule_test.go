@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -37,16 +38,22 @@ func TestScheduleTakesLastingCredentials(t *testing.T) {
 	}
 }
 
-// Plans and status are silent about the pause and a single manager, so init has to name them.
+// Plans and status are silent about the pause, a missing restic and a single manager, so init has to name them.
 func TestLastingAdvice(t *testing.T) {
 	for _, c := range []struct {
-		isIncremental bool
-		managers      int
-	}{{true, 1}, {true, 3}, {false, 1}, {false, 3}} {
-		block := schema.Backup{Incremental: c.isIncremental, Applications: &schema.Applications{PauseMax: 7 * time.Second}}
-		advice := strings.Join(oneTimeSetupAdvice(&schema.Config{Backups: []schema.Backup{block}}, c.managers), "\n")
-		if strings.Contains(advice, "paused, for 7 s at most") != c.isIncremental || strings.Contains(advice, "one manager") != (c.managers == 1) {
-			t.Errorf("%+v: %q", c, advice)
+		restic   string
+		managers int
+		want     string
+	}{{"0.18.0", 1, "one manager"}, {"0.18.0", 3, ""}, {"", 3, "has no restic"}, {"0.12.1", 3, "has only restic 0.12.1"}} {
+		cfg := &schema.Config{Backups: []schema.Backup{{Applications: &schema.Applications{PauseMax: 7 * time.Second}}}}
+		lack := state.Restic{Version: c.restic}.LackHere()
+		advice := strings.Join(oneTimeSetupAdvice(cfg, c.managers, lack), "\n")
+		for text, isWanted := range map[string]bool{
+			c.want: true, "paused, for 7 s at most": true, "one manager": c.managers == 1, "restic/releases": lack.Exists(),
+		} {
+			if strings.Contains(advice, text) != isWanted {
+				t.Errorf("%+v, %q: %q", c, text, advice)
+			}
 		}
 	}
 }

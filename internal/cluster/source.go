@@ -232,7 +232,8 @@ func (ss *Sources) applyDefaults(s *Source, b *schema.Backup) {
 		s.Consistency = state.DataCommands
 	case s.IsDiscovered || len(s.Applications) > 0:
 		s.HasAutomaticConsistency = true
-		if s.Image == nil && b.Applications.PauseMax > 0 {
+		isWholeHost := s.Path == "/" // Only the host's tar reads that.
+		if s.Image == nil && !isWholeHost && b.Applications.PauseMax > 0 {
 			s.Consistency, s.MaxPause = state.DataPaused, b.Applications.PauseMax
 		}
 	}

@@ -432,7 +432,7 @@ func (r *Repository) wrapResticError(action string, err error) error {
 	case errors.Is(err, restic.ErrNotInstalled):
 		return r.refuse(repoerr.ErrUnavailable, action+" needs restic on this machine",
 			"requeen reads and checks incremental backups with it",
-			"set RQ_RESTIC to the path of restic, or install it: sudo apt install restic", nil)
+			"set RQ_RESTIC to the path of restic, or install it. "+state.ResticSource, nil)
 	case errors.Is(err, restic.ErrDamaged):
 		return r.refuse(repoerr.ErrDigest, action+" failed",
 			"Other backups of this node may share the damage. The next one starts a new restic repository",

@@ -11,6 +11,10 @@ import (
 // MinResticVersion is the minimum version of restic that requeen supports.
 const MinResticVersion = "0.14"
 
+// ResticSource says where to get a supported restic. Ubuntu 22.04, for one, packages 0.12.1.
+const ResticSource = "Your system's package may be older, so take the official binary: " +
+	"https://github.com/restic/restic/releases"
+
 // Restic describes the restic executable on a machine. The zero value means that none is installed.
 type Restic struct {
 	Version string `json:"version,omitempty"` // restic's version, such as 0.14.0
@@ -47,7 +51,7 @@ func (r Restic) describeUnusable() string {
 type ResticLack struct {
 	Node   string // the name of the affected node; "" for the machine where requeen runs
 	Reason string // a clause that describes the problem
-	Remedy string // a sentence that ends with the command to run
+	Remedy string // sentences that end with where to get restic
 }
 
 // Exists reports whether l describes a problem, that is, whether restic is missing or too old.
@@ -64,8 +68,7 @@ func (r Restic) LackHere() ResticLack {
 	}
 	return ResticLack{
 		Reason: "the machine where requeen runs has " + r.describeUnusable(),
-		Remedy: "Set RQ_RESTIC=/path/to/restic, or install restic " + MinResticVersion +
-			" or later on it: apt install restic",
+		Remedy: "Set RQ_RESTIC=/path/to/restic, or install restic " + MinResticVersion + " or later on it. " + ResticSource,
 	}
 }
 
@@ -90,7 +93,7 @@ func (r Restic) LackOn(h *Host) ResticLack {
 
 // InstallResticRemedy returns the advice to install restic on the named node.
 func InstallResticRemedy(node string) string {
-	return fmt.Sprintf("Install restic %s or later on %s: apt install restic", MinResticVersion, node)
+	return fmt.Sprintf("Install restic %s or later on %s. %s", MinResticVersion, node, ResticSource)
 }
 
 // Added returns the number of bytes by which the object, including the new data of its restic snapshot, made the

@@ -99,7 +99,7 @@ func (r *reading) backUpSourceBatch(
 			transfer.SetByteCount(p.Bytes)
 			transfer.SetTotalSize(p.Total)
 		}
-		if group[i].Incremental {
+		if group[i].Incremental || len(group) > 1 {
 			r.progress(transfer.Name, p)
 		} else {
 			r.progress(group[i].ID(), p)

@@ -1,6 +1,7 @@
 package initialize
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -82,6 +84,8 @@ type Adopted struct {
 	Comments    map[string]string
 	Diagnostics diag.Diagnostics
 	IDs         map[string]string // the swarm's node IDs by the nodes' names
+	// ResticLack is why the backup is not incremental.
+	ResticLack state.ResticLack
 }
 
 // Config makes the configuration. Its diagnostics are warnings about what could
@@ -159,21 +163,19 @@ func (m *maker) cluster() {
 	m.out.Config.Cluster = c
 }
 
-// listens is the address that every manager listens on, where it is one and
-// not the default.
+// listens returns the address that every manager listens on, or "" if they differ or use the default. It also returns ""
+// for a manager's own address, which no other host could listen on.
 func (m *maker) listens() string {
-	seen := map[string]bool{}
+	var seen []string
 	for _, h := range m.in.Hosts {
-		if a := h.SwarmDir.ListenAddr; a != "" && h.SwarmDir.Role == schema.RoleManager {
-			seen[a] = true
+		if d := h.SwarmDir; d.Role == schema.RoleManager && d.ListenAddr+d.AdvertiseAddr != "" {
+			seen = lists.AppendIfAbsent(seen, cmp.Or(d.ListenAddr, defaultListen))
 		}
 	}
-	if len(seen) == 1 && !seen[defaultListen] {
-		for a := range seen {
-			return a
-		}
+	if len(seen) != 1 || seen[0] == defaultListen || state.IsAddressOfOneHost(seen[0]) {
+		return ""
 	}
-	return ""
+	return seen[0]
 }
 
 // dataPath returns the interface that all nodes use for overlay traffic alone, or "".
@@ -205,7 +207,8 @@ func (m *maker) repository() {
 	m.out.Config.Repositories = []schema.Repository{r}
 	m.out.Config.Backups = []schema.Backup{{Name: backupName, Repository: repositoryName, MaxAge: backupMaxAge,
 		From: schema.FromFollower, Consistency: schema.ConsistencyLive,
-		Applications: &schema.Applications{Images: schema.ImagesAll, Timeout: schema.DefaultDataTimeout}}}
+		Applications: &schema.Applications{Images: schema.ImagesAll, Timeout: schema.DefaultDataTimeout,
+			PauseMax: schema.DefaultPauseMax}}}
 	m.comment("backup "+backupName, "applications {} backs up the volumes, bind mounts and images that services and\n"+
 		"containers use, as found at each run. To leave some out: exclude = [\"volume.NAME\"]")
 	m.enableIncrementalIfResticRuns(&m.out.Config.Backups[0])

@@ -235,3 +235,25 @@ func TestTheInterfaceForOverlayTraffic(t *testing.T) {
 		}
 	}
 }
+
+func TestOneNodesAddressIsNotWrittenForTheCluster(t *testing.T) {
+	for _, c := range []struct{ m1, m2, want string }{
+		{"10.0.0.11:2377", "", ""},
+		{"[fd00::11]:2377", "", ""},
+		{"[::]:2377", "", "[::]:2377"},
+		{"0.0.0.0:2400", "0.0.0.0:2400", "0.0.0.0:2400"},
+		{"0.0.0.0:2400", "0.0.0.0:2377", ""},
+	} {
+		in := observed()
+		for id, address := range map[string]string{"m1id": c.m1, "m2id": c.m2} {
+			h := in.Hosts[id]
+			if h.SwarmDir.ListenAddr = address; address == "" {
+				h.SwarmDir.Role = "worker"
+			}
+			in.Hosts[id] = h
+		}
+		if got := initialize.Config(in).Config.Cluster.ListenAddr; got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}

@@ -13,11 +13,12 @@ import (
 func (m *maker) enableIncrementalIfResticRuns(b *schema.Backup) {
 	block := "backup " + b.Name
 	if lack := m.findResticProblem(); lack.Exists() {
+		m.out.ResticLack = lack
 		m.comment(block, "Each backup is a full copy, because "+lack.Reason+".\n"+lack.Remedy+
 			"\nThen add this line to the block, to store only what has changed:\n  incremental = true")
 		return
 	}
-	b.Incremental, b.Applications.PauseMax = true, schema.DefaultPauseMax
+	b.Incremental = true
 	m.comment(block, "incremental stores only what has changed, with restic. Containers whose files change\n"+
 		"during a backup are paused briefly. To never pause them: applications { consistency = \"live\" }")
 }

@@ -17,7 +17,7 @@ func TestIncrementalWhereResticRuns(t *testing.T) {
 	}{
 		"hosts get a copy":      {here, state.Host{Looked: state.Present, System: "linux/amd64"}, ""},
 		"a host has its own":    {here, state.Host{Looked: state.Present, System: "linux/arm64", Restic: state.Restic{Version: "0.18.1"}}, ""},
-		"a host can have none":  {here, state.Host{Looked: state.Present, System: "linux/arm64"}, "on w1: apt install restic"},
+		"a host can have none":  {here, state.Host{Looked: state.Present, System: "linux/arm64"}, "or later on w1. "},
 		"this machine's is old": {state.Restic{Version: "0.9.6"}, state.Host{}, "only restic 0.9.6"},
 	} {
 		in := observed()
@@ -28,7 +28,7 @@ func TestIncrementalWhereResticRuns(t *testing.T) {
 		in.Restic, in.Hosts["w1id"] = c.here, c.worker
 		made := initialize.Config(in)
 		b, comment := made.Config.Backups[0], made.Comments["backup state"]
-		if b.Incremental != (c.lacking == "") || b.Incremental != (b.Applications.PauseMax > 0) || !strings.Contains(comment, c.lacking) {
+		if b.Incremental != (c.lacking == "") || b.Applications.PauseMax == 0 || !strings.Contains(comment, c.lacking) {
 			t.Errorf("%s: incremental is %v, pause_max %s, and the comment:\n%s", name, b.Incremental, b.Applications.PauseMax, comment)
 		}
 	}

@@ -58,11 +58,14 @@ func (s databases) restoresRemovedVolumes(acknowledged map[string]int) {
 	s.holds(acknowledged)
 }
 
-// failsWithoutAPause pauses a Redis that has an append-only file, so that requeen can use neither method.
+// failsWithoutAPause pauses a Redis that has an append-only file, so that requeen can use neither method. Only the
+// catch-up can tell that its files are at rest.
 func (s databases) failsWithoutAPause() {
 	s.t.Helper()
 	s.on(s.worker, "docker pause $(docker ps -q --filter name=data_queue.)")
 	defer s.on(s.worker, "docker unpause $(docker ps -q --filter name=data_queue.)") // nothing can end a frozen process
+	s.does("apply", "-auto-approve", "-backup")
+	s.edit("applications {}", `applications { consistency = "live" }`)
 	r := s.run("apply", "-auto-approve", "-backup")
 	if s.prints(r, "RQ452", "no consistent copy of Redis of data_queue"); r.status != 1 {
 		s.t.Errorf("the run ends with %d", r.status)

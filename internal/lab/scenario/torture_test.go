@@ -69,14 +69,15 @@ func TestDatabaseKinds(t *testing.T) {
 				continue
 			}
 			step("interrupted "+k.service, func() {
-				alone := `applications { exclude = ["image.*"`
+				// With the catch-up, a pause is too short to be interrupted. TestOneMoment slows that one down.
+				alone := "applications {\nconsistency = \"live\"\nexclude = [\"image.*\""
 				for _, other := range databaseKinds {
 					if other.service != k.service {
 						alone += `, "volume.data_` + other.service + `*"`
 					}
 				}
-				s.edit(everything, alone+"] }")
-				defer s.edit(alone+"] }", everything)
+				s.edit(everything, alone+"]\n}")
+				defer s.edit(alone+"]\n}", everything)
 				s.survivesInterruptions(k)
 			})
 		}

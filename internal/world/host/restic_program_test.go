@@ -56,7 +56,7 @@ func TestAHostThatCanHaveNoRestic(t *testing.T) {
 		"a script here": {func(f *fakeHost) localRestic {
 			write(f.t, f.path("wrapper"), "#!/bin/sh\nexec restic \"$@\"\n", 0o755)
 			return findLocalRestic(f.path("wrapper"))
-		}, "on m1: apt install restic"},
+		}, "or later on m1. "},
 		"another architecture": {func(f *fakeHost) localRestic {
 			write(f.t, f.path("bin/uname"), "#!/bin/sh\necho Linux mips\n", 0o755)
 			return findLocalRestic("")

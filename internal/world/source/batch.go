@@ -37,7 +37,7 @@ import (
 // session.
 const maxConcurrentSources = 3
 
-// snapshotBatch stores several sources of one node in a single restic snapshot.
+// snapshotBatch stores several sources of one node in a single restic snapshot, or as full archives (full_archives.go).
 type snapshotBatch struct {
 	*Reader
 	node, machineID string
@@ -50,6 +50,7 @@ type snapshotBatch struct {
 	listDatabaseServers func() (host.DatabaseReport, error)
 	progress            func(ports.StoreProgress)
 	items               []*batchItem
+	storesArchives      bool
 	// crossNodePauseRendezvous synchronises pauses with other nodes. Only a node's first batch has one.
 	crossNodePauseRendezvous ports.Rendezvous
 	// lastHeldPauseNumber is the number of the most recent pause that was held for other nodes.
@@ -114,6 +115,8 @@ type batchItem struct {
 	changedPathsInSharedDir []string
 	// vanishedPath is the path of a file that was removed before restic could read it, or "".
 	vanishedPath string
+	// alteredPath is the path of a file that a full archive lacks as it was at the catch-up, or "".
+	alteredPath string
 	// rawFilesItemForMove is an additional item that stores the source's raw files for a move, if the source itself is stored
 	// as a stream.
 	rawFilesItemForMove *batchItem
@@ -195,17 +198,11 @@ func (b *snapshotBatch) openResticRepository(ctx context.Context, repo *reposito
 // readSources performs every step that needs the host: it reads the sources, and makes their copies consistent. It
 // returns the description of the snapshot to compose.
 func (b *snapshotBatch) readSources(ctx context.Context) (c *restic.Composition, err error) {
-	defer b.backgroundTasks.Wait()
-	defer close(b.readingDone)
-	b.listDatabaseServers = sync.OnceValues(func() (host.DatabaseReport, error) { return b.host.FindDatabases(ctx, "") })
-	if slices.ContainsFunc(b.items, func(it *batchItem) bool { return shouldDetectAndCopyDatabases(it.req) }) {
-		// Start the lookup while the helper starts. Each item that needs the result gets the error.
-		b.backgroundTasks.Go(func() { _, _ = b.listDatabaseServers() })
-	}
-	if b.helper, err = startHelper(ctx, b.host, b.machineID, b.helperPath); err != nil {
+	finish, err := b.startReading(ctx)
+	defer finish()
+	if err != nil {
 		return nil, err
 	}
-	defer b.helper.close()
 	b.spoolBytesLeft = min(maxStreamBytesSpooledOnHost, (b.helper.freeBytes-changes.ReservedFreeBytes)/4)
 	b.prepareAllItems(ctx)
 	for _, it := range b.itemsWithoutError() {
@@ -245,6 +242,24 @@ func (b *snapshotBatch) readSources(ctx context.Context) (c *restic.Composition,
 		c.Folders = append(c.Folders, it.snapshotFolder)
 	}
 	return c, context.Cause(ctx)
+}
+
+// startReading starts the helper. The caller must call finish also after an error. It ends the helper, and releases the
+// mounted volumes.
+func (b *snapshotBatch) startReading(ctx context.Context) (finish func(), err error) {
+	b.listDatabaseServers = sync.OnceValues(func() (host.DatabaseReport, error) { return b.host.FindDatabases(ctx, "") })
+	if slices.ContainsFunc(b.items, func(it *batchItem) bool { return shouldDetectAndCopyDatabases(it.req) }) {
+		// Start the lookup while the helper starts. Each item that needs the result gets the error.
+		b.backgroundTasks.Go(func() { _, _ = b.listDatabaseServers() })
+	}
+	b.helper, err = startHelper(ctx, b.host, b.machineID, b.helperPath)
+	return func() {
+		if b.helper != nil {
+			b.helper.close()
+		}
+		close(b.readingDone)
+		b.backgroundTasks.Wait()
+	}, err
 }
 
 // prepareAllItems prepares every item for the snapshot. If the disk has enough free space, the Docker daemon saves the
@@ -327,6 +342,7 @@ func (b *snapshotBatch) startTrackingChanges(
 	d.TakenAt = b.access.Now().UTC()
 	a, err := b.helper.call(ctx, helperRequest{Observe: &observeRequest{
 		Folder: it.snapshotFolder.Name, Source: files, MayShrink: it.req.MayShrinkFiles, Owned: d.Owned,
+		IsForArchive: b.storesArchives,
 	}})
 	if err != nil {
 		return a.Observed, it.wrapError(err)

@@ -109,6 +109,7 @@ func (r *Reader) storeFullArchiveWithDatabases(
 		if isTorn && tries == 1 {
 			return errFileStoreChanged
 		}
+		r.markIfChangedWithoutCatchUp(ctx, req, &out, list, foundStores)
 		r.recordRowCounts(ctx, &out, place.path, list)
 		out.Data.Member = r.detectReplicatedStoreMembership(ctx, req, list, markers)
 		return nil

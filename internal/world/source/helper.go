@@ -45,6 +45,10 @@ type helperRequest struct {
 	// Changes lists the source folders whose changed entries the helper returns. It also prepares the copies of these
 	// entries for restic.
 	Changes []string
+	// Hold selects the files of sources that Settle and Pause copy for a full archive, although they have not changed.
+	Hold []holdRequest
+	// Archive returns the next chunk of a source's full archive.
+	Archive *archiveRequest
 	// AwaitHold and EndHold refer to a pause by its Hold number. AwaitHold is answered once that pause has begun, and
 	// EndHold allows the pause to end.
 	AwaitHold, EndHold int
@@ -57,10 +61,11 @@ type helperRequest struct {
 }
 
 type observeRequest struct {
-	Folder    string
-	Source    host.DataSource
-	MayShrink []string // MayShrink lists the patterns of the files that are declared as logs or caches.
-	Owned     []state.OwnedPath
+	Folder       string
+	Source       host.DataSource
+	MayShrink    []string // MayShrink lists the patterns of the files that are declared as logs or caches.
+	Owned        []state.OwnedPath
+	IsForArchive bool
 }
 
 type spoolRequest struct {
@@ -122,6 +127,10 @@ type helperResponse struct {
 	// Trees has one result for each requested folder. It is empty if a pause could not begin.
 	Trees []changeCheckResult
 	Pause pauseOutcome
+
+	// HasHeldFiles and LacksRoom answer Hold. LacksRoom reports that all files of a source do not fit.
+	HasHeldFiles, LacksRoom bool
+	Chunk                   archiveChunk
 
 	HasStartedBackup bool
 	WALBase          *state.WALBase // WALBase answers StopBackup.
@@ -254,11 +263,13 @@ func (c *helperClient) call(ctx context.Context, q helperRequest) (helperRespons
 		return a, err
 	}
 	if len(a.Trees) != expectedSourceResultCount(q, a) || len(a.Located) != len(q.Locate) {
-		return helperResponse{}, errors.New("requeen's helper sent an unexpected response: " +
-			"RQ_HELPER may name another version")
+		return helperResponse{}, errUnexpectedHelperResponse
 	}
 	return a, nil
 }
+
+var errUnexpectedHelperResponse = errors.New("requeen's helper sent an unexpected response: " +
+	"RQ_HELPER may name another version")
 
 // expectedSourceResultCount returns the number of per-source results that the answer to a request must contain.
 func expectedSourceResultCount(q helperRequest, a helperResponse) int {

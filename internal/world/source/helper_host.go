@@ -54,6 +54,7 @@ type trackedSource struct {
 	statsCounter *fileStatsCounter // statsCounter holds the file statistics of the most recent walk.
 	// postgresBackup is the open base backup of the PostgreSQL server in this source, or nil.
 	postgresBackup *postgresBackup
+	archive        *pendingArchive // archive is the full archive that is being sent, or nil.
 }
 
 // RunReadHelper implements "requeen host-helper read DIR" on a host. It answers requests until its input ends, and then
@@ -160,6 +161,10 @@ func (h *helperServer) handleRequest(ctx context.Context, q helperRequest) (a he
 		a.Trees = h.checkForChanges(ctx, *q.Settle)
 	case q.Pause != nil:
 		a.Trees, a.Pause, err = h.copyChangesWhilePaused(ctx, *q.Pause)
+	case q.Hold != nil:
+		a.HasHeldFiles, a.LacksRoom, err = h.holdFiles(q.Hold)
+	case q.Archive != nil:
+		a.Chunk, err = h.nextArchiveChunk(*q.Archive)
 	case q.AwaitHold != 0:
 		select {
 		case <-h.crossNodePauseSignals(q.AwaitHold).begun:
@@ -197,6 +202,7 @@ func (h *helperServer) prepareChangesForRestic(folders []string) (trees []change
 			a.Size.Entries += b.addedSize.Entries
 			a.Size.Bytes += b.addedSize.Bytes
 		} else {
+			a.Changes = append(a.Changes, t.EntriesToReadAgain(a.Changes)...)
 			a.Census = t.statsCounter.finishWalk(t.Path)
 		}
 		trees = append(trees, a)
@@ -223,6 +229,7 @@ func (h *helperServer) startTrackingChanges(ctx context.Context, q observeReques
 	var mu sync.Mutex
 	candidates := map[string]bool{}
 	s := place.ChangeDetectionSource()
+	s.IsForArchive = q.IsForArchive
 	own := &trackedSource{localSource: place}
 	s.NewPerWalkFileCallback = func() func(changes.File) {
 		own.statsCounter = newFileStatsCounter(q.MayShrink, q.Owned...)

@@ -28,23 +28,29 @@ var sourceKinds = map[string]sourceStorageStrategy{
 }
 
 // StoreTogether stores several sources of one node, and returns a result for each. The requests must be either all
-// incremental or all full. If the helper can't run on the node, incremental sources are stored as full archives. The
+// incremental, or full archives of one pause group. If the helper can't run on the node, the host's tar reads them. The
 // first argument of progress is the index of a request.
 func (r *Reader) StoreTogether(
 	ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress),
 ) (results []ports.DataResult) {
 	var notes []string
-	if list[0].Incremental {
-		results := r.storeWithRestic(ctx, list, func(p ports.StoreProgress) { progress(0, p) })
+	if first := list[0]; first.Incremental || first.Pause > 0 {
+		store := r.storeCaughtUpArchives
+		if first.Incremental {
+			store = r.storeWithRestic
+		}
+		results := store(ctx, list, func(p ports.StoreProgress) { progress(0, p) })
 		helperErr := new(host.HelperError)
 		isHelperFailure := func(result ports.DataResult) bool { return errors.As(result.Err, &helperErr) }
 		if !slices.ContainsFunc(results, isHelperFailure) {
 			return results
 		}
-		node := list[0].Source.Node
-		notes = []string{fmt.Sprintf("the data of %s is stored as full archives, "+
-			"because requeen can't run on that host: %s",
-			node, helperErr.Reason())}
+		method := "is read without a catch-up"
+		if first.Incremental {
+			method = "is stored as full archives"
+		}
+		notes = []string{fmt.Sprintf("the data of %s %s, because requeen can't run on that host: %s",
+			first.Source.Node, method, helperErr.Reason())}
 	}
 	for i, req := range list {
 		result := ports.DataResult{Stored: ports.StoredData{Data: req.Source}}
@@ -53,9 +59,6 @@ func (r *Reader) StoreTogether(
 		result.Err = err
 		if err == nil {
 			result.Stored, result.Err = k.storeFullArchive(ctx, r, req, func(p ports.StoreProgress) { progress(i, p) })
-		}
-		if d := &result.Stored.Data; d.Consistency == state.DataPaused {
-			d.Consistency = state.DataLive // In a full archive, only the databases are point-in-time copies.
 		}
 		result.Stored.Fallbacks = append(notes, result.Stored.Fallbacks...)
 		notes = nil
@@ -157,13 +160,16 @@ func (filesKind) addToBatch(ctx context.Context, b *snapshotBatch, it *batchItem
 			list = nil
 		}
 		if err == nil && slices.ContainsFunc(list, foundDatabase.IsByTool) {
+			if b.storesArchives {
+				return nil, false, errCopiedByTool
+			}
 			list, err = b.appendBusyFileStores(ctx, it.req, it.location, list, it.fileBasedDatabases, seen.At)
 		}
 		return list, isIdle, err
 	}
 	findWithRetry := func() ([]foundDatabase, bool, error) {
-		if list, isIdle, err := find(); err == nil {
-			return list, isIdle, nil
+		if list, isIdle, err := find(); err == nil || errors.Is(err, errCopiedByTool) {
+			return list, isIdle, err
 		}
 		return find() // A server's container may have gone since the batch began.
 	}

@@ -99,28 +99,54 @@ func (r *Reader) storeTarArchive(
 	if err != nil {
 		return out, err
 	}
+	var stream *host.DataStream
+	err = r.putArchive(ctx, req, place, &out, progress, func() (_ io.ReadCloser, err error) {
+		stream, err = h.OpenSource(ctx, req.Host.MachineID, host.DataSource{
+			Path: place.path, Exclude: slices.Concat(d.Exclude, place.patternsReplacedByArchiveHead),
+			Witness: place.temporaryMount.Witness,
+		})
+		d.TakenAt = r.access.Now().UTC()
+		if err != nil || place.databaseCopiesArchiveHead == nil {
+			return stream, err
+		}
+		return readCloser{io.MultiReader(place.databaseCopiesArchiveHead, stream), stream.Close}, nil
+	})
+	if err != nil {
+		return out, err
+	}
+	d.File = stream.File()
+	if text := stream.Changed(); text != "" {
+		d.Changed = true
+		d.Failure = text
+	}
+	out.Apart = stream.Apart()
+	return out, nil
+}
+
+// putArchive streams the tar archive that open returns into the repository, and records its object and statistics in out.
+func (r *Reader) putArchive(
+	ctx context.Context, req ports.DataRequest, place dataLocation, out *ports.StoredData,
+	progress func(ports.StoreProgress), open func() (io.ReadCloser, error),
+) error {
+	d := &out.Data
+	h, err := r.access.Host(d.Node)
+	if err != nil {
+		return err
+	}
 	repo, err := r.access.Repository(ctx, req.Repository, func(o *repository.Options) {
 		o.SideBySide = req.SideBySide
 		o.Measure = newSizeEstimator(h, place.path, len(d.Exclude) > 0)
 	})
 	if err != nil {
-		return out, err
+		return err
 	}
 	defer func() { _ = repo.Close() }()
-	stream, err := h.OpenSource(ctx, req.Host.MachineID, host.DataSource{
-		Path: place.path, Exclude: slices.Concat(d.Exclude, place.patternsReplacedByArchiveHead),
-		Witness: place.temporaryMount.Witness,
-	})
+	stream, err := open()
 	if err != nil {
-		return out, err
-	}
-	d.TakenAt = r.access.Now().UTC()
-	var whole io.Reader = stream
-	if place.databaseCopiesArchiveHead != nil {
-		whole = io.MultiReader(place.databaseCopiesArchiveHead, stream)
+		return err
 	}
 	counter := newFileStatsCounter(req.MayShrinkFiles, d.Owned...)
-	listed := archive.NewTarValidatorWithVisitor(whole, counter.countArchiveEntry)
+	listed := archive.NewTarValidatorWithVisitor(stream, counter.countArchiveEntry)
 	out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) {
 		progress(ports.StoreProgress{Stage: "data", Bytes: n})
 	})
@@ -132,17 +158,11 @@ func (r *Reader) storeTarArchive(
 		listed.Abort()
 	}
 	if err = errors.Join(err, stream.Close()); err != nil {
-		return out, fmt.Errorf("%s: %s in %s: %w", d.Node, d.ID(), place.path, err)
+		return fmt.Errorf("%s: %s in %s: %w", d.Node, d.ID(), place.path, err)
 	}
 	d.Object = out.Object.Name
-	d.File = stream.File()
 	counter.result().applyTo(d)
-	if text := stream.Changed(); text != "" {
-		d.Changed = true
-		d.Failure = text
-	}
-	out.Apart = stream.Apart()
-	return out, nil
+	return nil
 }
 
 // newSizeEstimator returns the function with which a repository estimates the size of a directory. Services may be

@@ -178,6 +178,8 @@ func (m *pauseGroup) applyCheckResults(a helperResponse, err error) {
 			it.markInconsistent(host.ErrPauseTimedOut)
 		case a.Trees[i].CopyError != "":
 			it.markInconsistent(errors.New(a.Trees[i].CopyError))
+			// Without the catch-up, an archive may lack the files that are moved, night after night.
+			it.result.Data.Busy = it.result.Data.Busy && !m.storesArchives
 		case a.Trees[i].Error != "":
 			it.err = it.wrapError(errors.New(a.Trees[i].Error))
 		case a.Trees[i].IsStill:

@@ -378,7 +378,7 @@ func (p *DataBackupPlanner) ArchiveHazards(s document.Step) {
 	}
 	if len(live) > 0 {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataWhileWritten, Step: s.ID,
-			Text:   fmt.Sprintf("%s %s read while the applications run. That is fine for files and SQLite. A database of a kind that requeen does not know may not start from such a copy.", words.Some(live), words.Plural(len(live), "is", "are")),
+			Text:   fmt.Sprintf("%s %s read while the applications run. Such a copy may lack files that are being moved, and a database of a kind that requeen does not know may not start from it.", words.Some(live), words.Plural(len(live), "is", "are")),
 			Remedy: `To stop such a database while it is read, give its volume a block in the backup, with node = "NODE" and quiesce = ["SERVICE"].`})
 	}
 }

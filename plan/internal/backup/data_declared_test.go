@@ -53,7 +53,7 @@ func TestABlockKeepsTheMethodAndThePause(t *testing.T) {
 	}{
 		"found":           {incremental + finds, source{state.DataPaused, 30, users, both, postgres}, false},
 		"declared":        {incremental + finds + block(""), source{state.DataPaused, 30, users, both, postgres}, false},
-		"not incremental": {finds + block(""), source{state.DataLive, 0, users, both, archived}, false},
+		"not incremental": {finds + block(""), source{state.DataPaused, 30, users, both, archived}, false},
 		"quiesce":         {incremental + finds + block("quiesce = [\"db_postgres\"]\n"), source{Consistency: state.DataQuiesced, Applications: both}, false},
 		"before":          {incremental + finds + block("before { command = [\"sync\"] }\n"), source{Consistency: state.DataCommands, Applications: both}, false},
 		"no applications": {incremental + block(""), source{Consistency: state.DataLive}, true},

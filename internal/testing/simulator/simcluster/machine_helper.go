@@ -29,6 +29,7 @@ type helperRequest struct {
 	LayOut  []string
 	Settle  *struct{ Folders []string }
 	Changes []string
+	Archive *struct{ Folder string }
 }
 
 type observeRequest struct {
@@ -43,6 +44,12 @@ type helperResponse struct {
 	Error    string
 	Observed observation
 	Trees    []observation
+	Chunk    archiveChunk
+}
+
+type archiveChunk struct {
+	Data   []byte
+	IsLast bool
 }
 
 // observation is a source as the helper has found it.
@@ -54,7 +61,8 @@ type observation struct {
 	Census  *source.FileStats
 	IsStill bool
 
-	files *inode
+	files   *inode
+	archive []byte
 }
 
 func (l *login) RunReadHelper(ctx context.Context, _, _ string, stdin io.Reader, stdout io.Writer) error {
@@ -68,7 +76,12 @@ func (l *login) RunReadHelper(ctx context.Context, _, _ string, stdin io.Reader,
 		if requests.Decode(&q) != nil {
 			break
 		}
-		if err := l.do(ctx, "ReadHelper request", func(m *machine) error { response = l.answerHelper(m, q, observed); return nil }); err != nil {
+		answer := func(m *machine) error { response = l.answerHelper(m, q, observed); return nil }
+		if q.Archive != nil { // Scripts name the reading of a full archive alike, whoever writes it.
+			if err := l.do(ctx, "OpenSource", answer); err != nil {
+				response = helperResponse{ID: q.ID, Error: err.Error()}
+			}
+		} else if err := l.do(ctx, "ReadHelper request", answer); err != nil {
 			return err
 		}
 	}
@@ -89,6 +102,8 @@ func (l *login) answerHelper(m *machine, q helperRequest, observed map[string]ob
 			o := observed[folder]
 			l.laidOut[folder] = simrestic.File{Entries: map[string]simrestic.File{path.Base(o.Path): o.files.asResticFile()}}
 		}
+	case q.Archive != nil:
+		response.Chunk = archiveChunk{observed[q.Archive.Folder].archive, true}
 	case q.Settle != nil:
 		folders = q.Settle.Folders
 	}
@@ -101,6 +116,7 @@ func (l *login) answerHelper(m *machine, q helperRequest, observed map[string]ob
 func (m *machine) observe(q observeRequest) observation {
 	archive := m.packSource(q.Source)
 	o := observation{Path: q.Source.Path, At: time.Now(), IsStill: true, files: mustGet(unpack(bytes.NewReader(archive.Bytes())))}
+	o.archive = archive.Bytes()
 	o.Census = mustGet(source.FileStatsOfArchive(archive, q.MayShrink, q.Owned))
 	if o.files.find("PG_VERSION") != nil {
 		o.Markers = []string{"PG_VERSION"}

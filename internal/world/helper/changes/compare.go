@@ -40,6 +40,7 @@ type changedEntry struct {
 	Entry
 	stat        unix.Stat_t
 	fingerprint fingerprint
+	isOnlyHeld  bool // isOnlyHeld reports that the file has not changed, and is copied because it is held.
 }
 
 // walkAndCompare walks the tree and records which entries differ from the baseline. It reports whether nothing has
@@ -58,15 +59,17 @@ func (t *ChangeTracker) walkAndCompare() (isSame bool, _ error) {
 		}
 		own := t.fingerprintOf("", &l.stat)
 		if own != d.selfFingerprint && !slices.Contains(t.DirsWithExcludedContent, l.path) {
-			add(found, &changedEntry{Entry{Path: l.path, Names: l.names}, l.stat, own})
+			add(found, &changedEntry{Entry{Path: l.path, Names: l.names}, l.stat, own, false})
 		}
 		for i := range l.files {
 			f := &l.files[i]
 			now := t.fingerprintOf(f.name, &f.stat)
-			if _, isUnchanged := slices.BinarySearch(d.fileFingerprints, now); isUnchanged {
+			_, isUnchanged := slices.BinarySearch(d.fileFingerprints, now)
+			isHeld := t.held.selects(l.path, f)
+			if isUnchanged && !isHeld {
 				continue
 			}
-			e := &changedEntry{Entry{Path: path.Join(l.path, f.name)}, f.stat, now}
+			e := &changedEntry{Entry{Path: path.Join(l.path, f.name)}, f.stat, now, isUnchanged}
 			if !t.isAppendedLog(d, f) {
 				add(found, e)
 			} else if f.stat.Size <= maxDatabaseJournalBytes && !textLogPattern.MatchString(path.Join(t.root.Name(), e.Path)) {
@@ -74,7 +77,8 @@ func (t *ChangeTracker) walkAndCompare() (isSame bool, _ error) {
 			}
 		}
 	})
-	if len(found) > 0 { // A database journal must not be older than the files next to it.
+	hasChanged := func(e *changedEntry) bool { return !e.isOnlyHeld }
+	if slices.ContainsFunc(slices.Collect(maps.Values(found)), hasChanged) { // A database journal must not be older than the files next to it.
 		maps.Copy(found, journals)
 	}
 	if err != nil {
@@ -87,11 +91,18 @@ func (t *ChangeTracker) walkAndCompare() (isSame bool, _ error) {
 }
 
 // HadChangesAtLastComparison reports whether the most recent comparison found any entry that differs from the baseline.
-func (t *ChangeTracker) HadChangesAtLastComparison() bool { return len(t.changedEntries) > 0 }
+func (t *ChangeTracker) HadChangesAtLastComparison() bool { return len(t.ChangedPaths()) > 0 }
 
 // ChangedPaths returns the paths that differed from the baseline in the most recent comparison, relative to the
 // source's root.
-func (t *ChangeTracker) ChangedPaths() []string { return slices.Collect(maps.Keys(t.changedEntries)) }
+func (t *ChangeTracker) ChangedPaths() (paths []string) {
+	for name, e := range t.changedEntries {
+		if !e.isOnlyHeld {
+			paths = append(paths, name)
+		}
+	}
+	return paths
+}
 
 // CompareOptions holds the options for one attempt to bring the backup of a tree to a single point in time.
 type CompareOptions struct {
@@ -216,7 +227,7 @@ func (t *ChangeTracker) copyFile(ctx context.Context, e *changedEntry, options C
 		return "", err
 	}
 	defer func() { _ = from.Close() }()
-	if !options.IsPaused {
+	if !options.IsPaused && !e.isOnlyHeld { // An unchanged file was flushed after the baseline.
 		_ = from.Sync() // A file system without fsync has no usable mmap either.
 	}
 	to, err := os.CreateTemp(options.CopiesDir, "")
@@ -298,6 +309,26 @@ func (t *ChangeTracker) CopiedOrStaleEntries() (list []Entry) {
 	for name, e := range t.changedEntries {
 		if isRegular(&e.stat) {
 			list = append(list, Entry{Path: name, IsStale: true})
+		}
+	}
+	return list
+}
+
+// EntriesToReadAgain returns, with IsStale set, the regular files that are not in listed and that the next backup must
+// read even if their timestamps are the same. On tmpfs these are all files, and elsewhere none.
+func (t *ChangeTracker) EntriesToReadAgain(listed []Entry) (list []Entry) {
+	if !t.hidesMappedWrites {
+		return nil
+	}
+	isListed := map[string]bool{}
+	for _, e := range listed {
+		isListed[e.Path] = true
+	}
+	for dir, d := range t.baselineByDirPath {
+		for _, name := range d.regularFileNames {
+			if name = path.Join(dir, name); !isListed[name] {
+				list = append(list, Entry{Path: name, IsStale: true})
+			}
 		}
 	}
 	return list

@@ -56,9 +56,10 @@ func (s Summary) IsUnchangedSince(t time.Time) bool {
 }
 
 // addToSummary adds a directory and its files to t.Summary. The caller holds t.mu. A file server's timestamps may be
-// cached, and the walk does not see a skipped directory, so such sources get no summary.
+// cached, tmpfs hides writes through mmap, and the walk does not see a skipped directory, so such
+// sources get no summary.
 func (t *ChangeTracker) addToSummary(l directoryListing) {
-	if t.timestampSource != localClock || len(t.DirsWithSkippedContent) > 0 {
+	if t.timestampSource != localClock || t.hidesMappedWrites || len(t.DirsWithSkippedContent) > 0 {
 		return
 	}
 	dir := ""

@@ -43,6 +43,11 @@ func isOnBtrfs(path string) bool {
 	return unix.Statfs(path, &st) == nil && uint32(st.Type) == unix.BTRFS_SUPER_MAGIC
 }
 
+func isOnTmpfs(path string) bool {
+	var st unix.Statfs_t
+	return unix.Statfs(path, &st) == nil && uint32(st.Type) == unix.TMPFS_MAGIC
+}
+
 // flushFileSystem syncs the file system that contains dir. The error may concern any file on that file system.
 func flushFileSystem(dir *os.File) error { return unix.Syncfs(int(dir.Fd())) }
 

@@ -25,6 +25,8 @@ type Source struct {
 	// DirsWithSkippedContent lists the subdirectories whose content is left out, such as mount points of other file
 	// systems. The paths are relative to the source's root.
 	DirsWithSkippedContent []string
+	// IsForArchive makes the baseline keep the names of all entries, which WriteArchive needs.
+	IsForArchive bool
 	// OnFirstWalkFile is called for each regular file of the first walk, from several goroutines. It may be nil.
 	OnFirstWalkFile func(relative string)
 	// NewPerWalkFileCallback is called before each walk, unless it is nil. The walk calls the returned function for each
@@ -67,8 +69,12 @@ type ChangeTracker struct {
 	// singleFileName is the name of a source that is a single file, and "" for a directory.
 	singleFileName  string
 	timestampSource timestampSource
+	// hidesMappedWrites reports that a write through mmap changes no timestamp, even after a flush.
+	hidesMappedWrites bool
 	// timestampResolution is the time within which two writes may leave the same timestamps.
 	timestampResolution time.Duration
+
+	held holdRule
 
 	mu sync.Mutex
 	// baselineByDirPath maps each directory's relative path to its original state.
@@ -90,6 +96,8 @@ type directoryBaseline struct {
 	// fileFingerprints holds the sorted fingerprints of all entries other than subdirectories.
 	fileFingerprints []fingerprint
 	logSizes         map[string]logSize
+	regularFileNames []string     // regularFileNames is set on a file system that hides writes through mmap.
+	listing          *keptListing // listing is set if Source.IsForArchive is.
 }
 
 type logSize struct {
@@ -133,6 +141,7 @@ func RecordBaseline(s Source) (*ChangeTracker, error) {
 	t := &ChangeTracker{
 		Source:              s,
 		timestampSource:     timestampSourceOf(s.Path),
+		hidesMappedWrites:   isOnTmpfs(s.Path),
 		timestampResolution: timestampResolutionOf(&rootStat),
 		baselineByDirPath:   map[string]*directoryBaseline{},
 	}
@@ -189,6 +198,9 @@ func (t *ChangeTracker) addToBaseline(l directoryListing) {
 		if !isRegular(&f.stat) {
 			continue
 		}
+		if t.hidesMappedWrites {
+			d.regularFileNames = append(d.regularFileNames, f.name)
+		}
 		if isLogFileName(f.name) {
 			if d.logSizes == nil {
 				d.logSizes = map[string]logSize{}
@@ -200,6 +212,9 @@ func (t *ChangeTracker) addToBaseline(l directoryListing) {
 		}
 	}
 	slices.Sort(d.fileFingerprints)
+	if t.IsForArchive {
+		d.listing = t.keepListing(l)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.baselineByDirPath[l.path] = d
@@ -314,7 +329,7 @@ func timestampResolutionOf(st *unix.Stat_t) time.Duration {
 }
 
 // IsOnLocalFileSystem reports whether a path is on a local file system, where timestamps reflect each write
-// immediately.
+// immediately, except those through mmap.
 func IsOnLocalFileSystem(path string) bool { return timestampSourceOf(path) == localClock }
 
 func deviceID(st *unix.Stat_t) uint64 { return uint64(st.Dev) } //nolint:unconvert // its type differs between systems
