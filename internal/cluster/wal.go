@@ -83,8 +83,8 @@ func (bh *BackupHistory) isUndone(b *state.Backup, source string) bool {
 	})
 }
 
-// RestoreArgumentToRepeat returns the value of -restore that repeats an interrupted restore of its sources.
-func RestoreArgumentToRepeat(r state.RestoreRecord) string {
+// RestoreArgumentToRepeat returns the value of -restore that repeats an interrupted restore of some of its sources.
+func (bh *BackupHistory) RestoreArgumentToRepeat(r state.RestoreRecord, sourceIDs ...string) string {
 	for _, target := range r.ReplayTo { // A restore has only one target.
 		if !target.IsZero() {
 			return state.TimeArgument(target)
@@ -93,7 +93,7 @@ func RestoreArgumentToRepeat(r state.RestoreRecord) string {
 	if len(r.ReplayTo) == 0 {
 		return r.Backup
 	}
-	return cmdline.WithWAL(r.Backup)
+	return bh.RestoreArgumentForLostData(r.Backup, sourceIDs...)
 }
 
 // WALGoal returns the goal that the WAL of a database is stored.

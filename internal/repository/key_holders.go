@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/repository/repoerr"
@@ -17,12 +18,19 @@ import (
 // listing the backups also reads the notes. Retention leaves them.
 const keyHoldersDir = "opened/"
 
+// nodeHolderPrefix precedes the machine in the name of a node's note.
+const nodeHolderPrefix = "node-"
+
 // NoteKeyHolder records that this machine has decrypted a backup.
 func (r *Repository) NoteKeyHolder(ctx context.Context, b state.Backup) error {
 	if err := r.opts.writeRefusal(); err != nil {
 		return err
 	}
-	key := r.clusterKeyPrefix() + keyHoldersDir + state.RecipientsMark(b.Recipients) + "." + markOfThisMachine()
+	machine := markOfThisMachine()
+	if slices.ContainsFunc(b.Nodes, func(n state.BackupNode) bool { return n.Setup.Machine == machine }) {
+		machine = nodeHolderPrefix + machine
+	}
+	key := r.clusterKeyPrefix() + keyHoldersDir + state.RecipientsMark(b.Recipients) + "." + machine
 	err := store.WriteAll(ctx, r.store, key, []byte("opened\n"))
 	if err == nil || errors.Is(err, store.ErrChangeDeclined) { // The note exists, on a storage that only adds.
 		return nil
@@ -48,7 +56,8 @@ func (r *Repository) parseKeyHolders(objects []store.Object) (list []state.KeyHo
 			continue
 		}
 		if parts := strings.Split(name, "."); len(parts) == 2 { // A temporary file has more.
-			list = append(list, state.KeyHolder{Recipients: parts[0], Machine: parts[1]})
+			machine, wasNode := strings.CutPrefix(parts[1], nodeHolderPrefix)
+			list = append(list, state.KeyHolder{Recipients: parts[0], Machine: machine, WasNode: wasNode})
 		}
 	}
 	return list

@@ -11,6 +11,8 @@ import (
 type KeyHolder struct {
 	Recipients string // the result of RecipientsMark
 	Machine    string // the result of MachineMark, or UnidentifiedMachine
+	// WasNode reports that the machine was a node of the swarm. Its copy of the identity ends with it.
+	WasNode bool
 }
 
 // UnidentifiedMachine stands for a Linux system without a machine ID. That is usually a container, which may run on a node.

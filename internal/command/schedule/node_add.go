@@ -105,7 +105,8 @@ func (s *Runner) planScheduleUpdateForNewNodes(ctx context.Context) (_ *document
 		return nil, progress, err
 	}
 	schedules := workflow.DeclaredSchedules(s.Config())
-	for _, due := range schedules {
+	for i, due := range schedules {
+		schedules[i].MustKeepVersions = true // Nobody has approved this shell's key.
 		if _, err := schedulespec.BuildInstallation(s.Workspace, nil, due.Backup); err != nil {
 			return nil, progress, err
 		}

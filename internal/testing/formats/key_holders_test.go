@@ -20,7 +20,8 @@ func TestNoteOfAKeyHolderIsReadBesideNewOnes(t *testing.T) {
 	_, notes, err := repo.ListWithNotes(t.Context())
 	must(t, err)
 	frozen := state.KeyHolder{Recipients: state.RecipientsMark(b.Recipients), Machine: state.MachineMark("laptop")}
-	if len(notes.KeyHolders) != 2 || !slices.Contains(notes.KeyHolders, frozen) {
-		t.Errorf("the holders are %+v, want %+v and this machine", notes.KeyHolders, frozen)
+	node := state.KeyHolder{Recipients: frozen.Recipients, Machine: state.MachineMark("m1"), WasNode: true}
+	if len(notes.KeyHolders) != 3 || !slices.Contains(notes.KeyHolders, frozen) || !slices.Contains(notes.KeyHolders, node) {
+		t.Errorf("the holders are %+v, want %+v, %+v and this machine", notes.KeyHolders, frozen, node)
 	}
 }

@@ -31,11 +31,11 @@ func onlyNodesWithIdentity(declared schema.Repository, s *state.State) (nodes []
 			if holder.Recipients != wanted || holder.Machine == state.UnidentifiedMachine {
 				continue
 			}
-			node := nodeWithMachineMark(s, holder.Machine)
-			if node == "" {
+			if node := nodeWithMachineMark(s, holder.Machine); node != "" {
+				nodes = append(nodes, node)
+			} else if !holder.WasNode {
 				return nil
 			}
-			nodes = append(nodes, node)
 		}
 	}
 	return lists.SortedUnique(nodes)

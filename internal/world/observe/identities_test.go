@@ -31,7 +31,9 @@ func TestIdentityIsOnlyOnNodesUntilAnotherMachineHasUsedIt(t *testing.T) {
 		"so has a laptop":              {observedOn: "m1", holders: []state.KeyHolder{holder(node, key), holder(laptop, key)}},
 		"with a former key":            {observedOn: "m1", holders: []state.KeyHolder{holder(laptop, "age1old")}, want: []string{"m1"}},
 		"so has a container":           {observedOn: "m1", holders: []state.KeyHolder{holder(state.UnidentifiedMachine, key)}, want: []string{"m1"}},
-		"there is a second recipient":  {observedOn: "m1", more: []string{"age1other"}},
+		"so has a former node": {observedOn: "m1", want: []string{"m1"},
+			holders: []state.KeyHolder{{Recipients: state.RecipientsMark([]string{key}), Machine: laptop, WasNode: true}}},
+		"there is a second recipient": {observedOn: "m1", more: []string{"age1other"}},
 	} {
 		cfg := &schema.Config{Repositories: []schema.Repository{
 			{Name: "nas", Identity: identity, Recipients: append(test.more, key+" a comment")},

@@ -20,7 +20,7 @@ import (
 // restoreToRepeat returns the earlier restore that has discarded the WAL after the copy held of a backup, or nil. No WAL
 // since that restore can be replayed, so the plan repeats it.
 func (p *Planner) restoreToRepeat(backup string, held state.BackupData) *state.RestoreNote {
-	if !p.finder.KeepsEarlierRestores() || wal.GoesElsewhere(held) {
+	if !p.finder.KeepsEarlierRestores() || p.finder.RequestsAllWAL() || wal.GoesElsewhere(held) {
 		return nil
 	}
 	chooser, b := p.finder.Chooser(), p.finder.ManifestOf(backup, held.ID())

@@ -131,6 +131,7 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 		replay := lists.Find(replays, func(r document.Replay) bool { return r.Database == database })
 		restoredAt, unreachableUntil := cmp.Or(replay.StoredUntil, b.TakenAt), planner.UnreachableUntil(b.ID, held, database)
 		repeated, fork := p.restoreToRepeat(b.ID, held), planner.UndecidedFork(b.ID, held, database)
+		dropsCommits := replay.Database == "" && p.mayExpectStoredCommits(r, d) && planner.MayHaveCommitsAfter(b, held, database)
 		switch {
 		case repeated != nil && p.wantsLaterCommits(r, d, database):
 			archive := cluster.WALArchive(p.Cluster.Declared, p.Cluster.Observed, database)
@@ -139,14 +140,18 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 			}
 		case !replay.Target.IsZero() || p.In.Move.Stage != "" || wal.GoesElsewhere(held):
 		case r.From.Backup.IsUndo(): // The later WAL is that of the restore which this one undoes.
-		case fork != nil && p.wantsLaterCommits(r, d, database) && !p.finder.NamesBackupWithAllWAL():
+		case fork != nil && p.wantsLaterCommits(r, d, database):
 			planner.RequireApprovalOfBranch(database, restoredAt, fork)
 		case !unreachableUntil.IsZero() && p.wantsLaterCommits(r, d, database):
 			planner.RequireApprovalOfLostCommits(database, b.ID, restoredAt, unreachableUntil)
-		case replay.Database == "" && p.mayExpectStoredCommits(r, d) && planner.MayHaveCommitsAfter(b, held, database):
-			planner.RequireApprovalOfUnusedWAL(b, held, database, p.wantsLaterCommits(r, d, database))
-		case replay.Database == "" || !p.finder.NamesBackupWithAllWAL():
-			planner.WarnOfNewerWAL(b.ID, database, restoredAt, replay.Database != "")
+		case dropsCommits && p.wantsLaterCommits(r, d, database):
+			planner.RequireApprovalOfUnreachedWAL(database, restoredAt)
+		case dropsCommits:
+			planner.RequireApprovalOfUnusedWAL(b, held, database)
+		case p.finder.RequestsAllWAL() && planner.HasServerStoredAfter(b, held, database, restoredAt):
+			planner.RequireApprovalOfUnreachedWAL(database, restoredAt)
+		case !p.finder.NamesBackupWithAllWAL(): // Any later WAL is that of a server which has started empty.
+			planner.WarnOfNewerWAL(b, held, database, restoredAt)
 		}
 	}
 	until := replayedUntil(replays)

@@ -447,7 +447,7 @@ func (l ImageLoad) ReplacesTaggedImage() bool {
 func (p *DestinationResolver) UnfinishedRollbackRefusal(
 	goal cluster.Goal, r *cluster.PendingRestore, excluded ...string,
 ) *cluster.Unmet {
-	restore := cmdline.ApplyRestore(cluster.RestoreArgumentToRepeat(r.RestoreRecord)).
+	restore := cmdline.ApplyRestore(p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, r.Sources...)).
 		WithStoredParts(r.Rollback.Parts).Excluding(excluded...)
 	return &cluster.Unmet{
 		Code:   diag.RollbackUnfinished,

@@ -114,7 +114,7 @@ func (p *Finder) RequestedTime() time.Time { return p.timeRequest.target }
 // RequestsAllWAL reports whether -restore ends with +wal.
 func (p *Finder) RequestsAllWAL() bool { return p.requestsAllWAL }
 
-// NamesBackupWithAllWAL reports whether -restore is ID+wal. The ID then also decides between histories of a database.
+// NamesBackupWithAllWAL reports whether -restore is ID+wal.
 func (p *Finder) NamesBackupWithAllWAL() bool {
 	return p.requestsAllWAL && !p.ChoosesBackupAutomatically()
 }

@@ -125,7 +125,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	list, u := choose(c, func(id string) bool { return slices.Contains(wanted, id) })
 	if u = cmp.Or(unfit, unread, u); u != nil {
 		if len(possible) > 0 && len(r.Newer) == 0 {
-			backup := cluster.RestoreArgumentToRepeat(r.RestoreRecord)
+			backup := p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, possible...)
 			without = " To restore the other data now: " + p.Offer(cmdline.ApplyRestore(backup, possible...)) + "." + without
 		}
 		stuck(diag.LeftoverStuck, "A data restore was interrupted, and can't continue: "+u.Reason,
@@ -192,7 +192,7 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 		"%s data from backup %s was restored", names, its, r.Backup)
 	keep := KeepPlaces(r, wanted)
 	if !cluster.HasNoEarlierData(p.Cluster.Membership.Nodes, r) {
-		backup := cluster.RestoreArgumentToRepeat(r.RestoreRecord)
+		backup := p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, wanted...)
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.DescribePendingRestoreServices(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
 			Remedy: fmt.Sprintf("Choose which data to keep. To keep the current data: %s. "+
 				"To go back to the backup and move the current data aside: %s", keep,

@@ -155,7 +155,7 @@ func (p *Planner) PlanRestOfInterruptedRestores() {
 			remedy = "This plan brings the nodes back first. After that, exclude the data again, " +
 				"or it will be restored: requeen apply " + cmdline.Exclude(p.In.Exclude...)
 		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 && !r.IsOfSwarm() {
-			backup := cluster.RestoreArgumentToRepeat(r.RestoreRecord)
+			backup := p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, r.Sources...)
 			remedy += " To restore the data now, without waiting for the nodes: " +
 				p.Offer(cmdline.PlanRestore(backup, r.Sources...))
 		}

@@ -392,5 +392,6 @@ func (s *changePlanner) removeEntries() {
 			risk = document.Safe // the host is back under another ID
 		}
 		s.addStepChangingSwarmNode(d.entry, d.node, document.Step{Kind: document.RemoveNode, Risk: risk, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)}, "%s Removes it by force", d.why)
+		s.requireApprovalOfIdleVolumes(d.entry)
 	}
 }

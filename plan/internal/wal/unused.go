@@ -2,6 +2,7 @@ package wal
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/cmdline"
@@ -33,8 +34,8 @@ func (p Planner) MayHaveCommitsAfter(b *state.Backup, held state.BackupData, dat
 }
 
 // RequireApprovalOfUnusedWAL adds the hazard that a database gets only its copy in a backup, although the user has named
-// neither that backup alone nor a time. isWanted is set if the request asks for the stored commits.
-func (p Planner) RequireApprovalOfUnusedWAL(b *state.Backup, held state.BackupData, database string, isWanted bool) {
+// neither that backup alone nor a time.
+func (p Planner) RequireApprovalOfUnusedWAL(b *state.Backup, held state.BackupData, database string) {
 	base, _ := walchain.BaseIn(b.ID, held, database)
 	restoredAt := b.TakenAt
 	if !base.EndedAt.IsZero() && base.EndedAt.Before(restoredAt) {
@@ -49,9 +50,6 @@ func (p Planner) RequireApprovalOfUnusedWAL(b *state.Backup, held state.BackupDa
 	switch {
 	case !canReplay:
 		hazard.Remedy += " " + backupAlone
-	case isWanted:
-		hazard.Text += " That WAL can't be replayed on this copy."
-		hazard.Remedy = backupAlone + ". To restore it to that time: " + p.endOfWALCommand(database)
 	case p.Cluster.History.HasLostRowsSince(held.ID(), b.TakenAt):
 		hazard.Text += " A later backup has found that it has lost rows, which a replay of all stored WAL loses again."
 		hazard.Remedy = backupAlone + ". To restore every stored commit: " +
@@ -64,17 +62,40 @@ func (p Planner) RequireApprovalOfUnusedWAL(b *state.Backup, held state.BackupDa
 	p.Plan.Hazards = append(p.Plan.Hazards, hazard)
 }
 
-// WarnOfNewerWAL adds a hazard if a database has stored WAL from after the time to which the plan restores it from a
-// backup. isReplayed is set if that copy already gets all the WAL that continues it.
-func (p Planner) WarnOfNewerWAL(backup, database string, restoredAt time.Time, isReplayed bool) {
+// HasServerStoredAfter reports whether the server that a backup has copied has stored WAL after a time, in any stream.
+func (p Planner) HasServerStoredAfter(b *state.Backup, held state.BackupData, database string, at time.Time) bool {
+	base, isBase := walchain.BaseIn(b.ID, held, database)
+	return isBase && slices.ContainsFunc(p.archiveOf(database).Streams, func(s walchain.Stream) bool {
+		isOfServer := base.Mark == "" || base.Mark == s.Mark
+		return isOfServer && s.Until().After(at) && s.End() > base.End
+	})
+}
+
+// RequireApprovalOfUnreachedWAL adds the hazard that a database is to get all stored commits, but that its copy leads only
+// to restoredAt.
+func (p Planner) RequireApprovalOfUnreachedWAL(database string, restoredAt time.Time) {
 	hazard, canReplay := p.unusedWALHazard(database, restoredAt)
+	if hazard.Code = diag.OlderCopyUsed; canReplay {
+		hazard.Text += " That WAL can't be replayed on this copy."
+		hazard.Remedy = "To give up those commits, approve this. To restore it to that time: " + p.endOfWALCommand(database)
+	}
+	if hazard.Text != "" {
+		p.Plan.Hazards = append(p.Plan.Hazards, hazard)
+	}
+}
+
+// WarnOfNewerWAL adds a hazard if a database has stored WAL from after the time to which the plan restores its copy in a
+// backup's source.
+func (p Planner) WarnOfNewerWAL(b *state.Backup, held state.BackupData, database string, restoredAt time.Time) {
+	hazard, canReplay := p.unusedWALHazard(database, restoredAt)
+	all, _ := p.ReplayAll(b.ID, held, database)
 	switch {
 	case hazard.Text == "":
 		return
-	case canReplay && isReplayed:
-		hazard.Remedy = "To restore it to that time: " + p.endOfWALCommand(database)
+	case canReplay && all.StoredUntil.Equal(p.endOfWindows(database)):
+		hazard.Remedy = "To restore every stored commit: " + p.restoreCommand(cmdline.WithWAL(b.ID), database)
 	case canReplay:
-		hazard.Remedy = "To restore every stored commit: " + p.restoreCommand(cmdline.WithWAL(backup), database)
+		hazard.Remedy = "To restore it to that time: " + p.endOfWALCommand(database)
 	}
 	p.Plan.Hazards = append(p.Plan.Hazards, hazard)
 }

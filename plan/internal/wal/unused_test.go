@@ -25,6 +25,14 @@ func TestNoRestoreDropsStoredCommitsSilently(t *testing.T) {
 	unlisted := func(st *state.State, _ *state.LocalDatabase) {
 		st.Repositories[0].WAL, st.Repositories[0].WALProblem = nil, &state.Problem{Text: "timeout"}
 	}
+	withGap := func(st *state.State, _ *state.LocalDatabase) {
+		st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 30*time.Hour, 20*time.Hour), hourlyStream("b", 10*time.Hour, time.Hour)}
+	}
+	undone := func(st *state.State, _ *state.LocalDatabase) {
+		newest := st.Repositories[0].Backups[0]
+		st.Repositories[0].Restores = []state.RestoreNote{{At: ago(time.Minute), Epoch: newest.Epoch,
+			RevertedPart: state.RevertedPart{ID: "volume.pg", From: newest.ID, IsComplete: true, OutdatedAt: newest.TakenAt}}}
+	}
 	stoppedInBackup := func(st *state.State, _ *state.LocalDatabase) {
 		st.Repositories[0].Backups[0].Data[0].Databases[0].WAL = nil
 	}
@@ -42,9 +50,12 @@ func TestNoRestoreDropsStoredCommitsSilently(t *testing.T) {
 		"latest+wal":              {restore: "latest+wal", until: ago(time.Hour)},
 		"ID+wal":                  {restore: id + "+wal", until: ago(time.Hour)},
 		"an older ID+wal":         {restore: plantest.Aged(29*time.Hour).ID + "+wal", until: ago(time.Hour)},
-		"+wal up to damage":       {restore: id + "+wal", edit: damaged, until: ago(3 * time.Hour), needsApproval: true},
-		"ID+wal without a base":   {restore: id + "+wal", edit: stoppedInBackup, until: ago(time.Hour)},
-		"latest+wal without one":  {restore: "latest+wal", edit: stoppedInBackup, until: ago(time.Hour)},
+		"an ID+wal before a gap": {restore: plantest.Aged(29*time.Hour).ID + "+wal", edit: withGap, until: ago(20 * time.Hour),
+			needsApproval: true},
+		"+wal after a restore":   {restore: "latest+wal", edit: undone, until: ago(time.Hour)},
+		"+wal up to damage":      {restore: id + "+wal", edit: damaged, until: ago(3 * time.Hour), needsApproval: true},
+		"ID+wal without a base":  {restore: id + "+wal", edit: stoppedInBackup, until: ago(time.Hour)},
+		"latest+wal without one": {restore: "latest+wal", edit: stoppedInBackup, until: ago(time.Hour)},
 	} {
 		g := running(test.edit)
 		g.Restore, g.Only = test.restore, []string{"volume.pg"}
