@@ -11,6 +11,14 @@ type InterruptedRestore struct {
 	Rollback *Rollback `json:"rollback,omitempty"`
 }
 
+// StepsDoneEarlier returns the restore-volume steps of the interrupted restore that the plan finishes.
+func (p *Plan) StepsDoneEarlier() []Step {
+	if p.Finishes == nil {
+		return nil
+	}
+	return p.Finishes.Steps
+}
+
 // WithInterruptedRestore returns the plan as if it had itself made the restore that it finishes.
 func (p *Plan) WithInterruptedRestore() *Plan {
 	if p.Finishes == nil {

@@ -139,6 +139,11 @@ func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreRetur
 			return stepOf(o).DataRestore.Backup < step.DataRestore.Backup && o.Member.Role != database.Secondary
 		})
 		isJustRestored := t.runner.hasRestoredData(step) && !t.Journal.Outcomes[step.ID].Skipped
+		if reloads && !isJustRestored { // A reload can be repeated.
+			isJustRestored = slices.ContainsFunc(t.Plan.StepsDoneEarlier(), func(s document.Step) bool {
+				return RestoredSourceID(s) == m.Source
+			})
+		}
 		isAwaited := slices.ContainsFunc(t.pendingChecks, func(d state.Debt) bool { return d.Name == m.Member.Service })
 		key := replicaMemberKey{m.Member.Service, m.Node}
 		if !isJustRestored || !isAwaited || hasNewerCopy || reloads && m.Member.Role != database.Secondary {

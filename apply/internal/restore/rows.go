@@ -73,7 +73,7 @@ func (t *awaitTask) verifyRestoredRows(ctx context.Context, findings []health.Fi
 // rowChecks returns the checks of the restored databases that this step has seen running. It leaves out data that are
 // meant to differ from their backup's counts.
 func (t *awaitTask) rowChecks(findings []health.Finding) (checks []*rowCheck) {
-	for _, s := range lists.Filter(t.Plan.Steps, t.runner.hasRestoredData) {
+	for _, s := range slices.Concat(t.Plan.StepsDoneEarlier(), lists.Filter(t.Plan.Steps, t.runner.hasRestoredData)) {
 		r := s.DataRestore
 		held := t.runner.manifestEntryForSource(r.Backup, RestoredSourceID(s))
 		hasPeers := t.followsUnrestoredPeer(held)

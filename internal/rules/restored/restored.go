@@ -70,7 +70,9 @@ func (e Expectation) looksNew(lost []state.Table, now state.Contents) bool {
 	if database.KindByName(now.Kind).IsCache {
 		return false
 	}
-	return now.Count == 0 || len(lost) > max(maxQueueTables, len(durableTables(e.Restored))/2)
+	hasLostMostTables := len(lost) > max(maxQueueTables, len(durableTables(e.Restored))/2)
+	mayHaveRenamedThem := 2*now.Rows >= e.Restored.Rows // A release migrates an older schema when it starts.
+	return now.Count == 0 || hasLostMostTables && !mayHaveRenamedThem
 }
 
 func durableTables(c state.Contents) []state.Table {

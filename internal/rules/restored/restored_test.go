@@ -20,6 +20,9 @@ func TestLack(t *testing.T) {
 	sql := func(rows ...int64) state.Contents { return counts("mariadb", rows...) }
 	alarm := &state.BackupData{Contents: []state.Contents{sql(5, 0, 50, 200)}, LostTables: []string{state.NewTable("orders", 0).Mark}}
 	full := sql(1000, 800, 50, 200)
+	renamed := state.NewContents("mariadb", "db", []state.Table{
+		state.NewTable("order", 1000), state.NewTable("mail", 800), state.NewTable("user", 50), state.NewTable("items", 200),
+	}).Public()
 	for name, c := range map[string]struct {
 		Expectation
 		now  state.Contents
@@ -29,6 +32,7 @@ func TestLack(t *testing.T) {
 		"it drains two queues":        {Expectation{Restored: full}, sql(0, 0, 50, 200), ""},
 		"its only table is a queue":   {Expectation{Restored: sql(1000)}, sql(0), ""},
 		"Redis drains its keys":       {Expectation{Restored: counts("redis", 1000)}, counts("redis"), ""},
+		"a migration renames tables":  {Expectation{Restored: full}, renamed, ""},
 		"it has no tables":            {Expectation{Restored: full}, sql(), "other files"},
 		"it has a new schema":         {Expectation{Restored: full}, sql(0, 0, 1, 0), "lacks most rows of 3 others"},
 		"the loss is still there":     {Expectation{Restored: full, Alarmed: alarm}, sql(5, 800, 50, 200), "5 of 1000"},

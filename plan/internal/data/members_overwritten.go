@@ -34,7 +34,8 @@ func (p *Planner) RefuseMemberThatPeersOverwrite(goal cluster.Goal, r Restore) *
 			return &cluster.Unmet{Code: diag.DataUnfit, About: goal, Node: d.Destination.Node,
 				Reason: fmt.Sprintf("%s is a member of %s. It would copy the current data from %s again, which undoes the restore.",
 					id, store.Words(), words.Some(services)),
-				Remedy: "Restore all members together: " + p.Offer(p.requestWithPeers(r, d))}
+				Remedy: "To only repair this member, stop it, and then plan again. To discard the later writes of all members, " +
+					"restore them together: " + p.Offer(p.requestWithPeers(r, d))}
 		}
 	}
 	return nil
