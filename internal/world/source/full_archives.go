@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -22,6 +23,9 @@ import (
 //  2. It copies the changed files, in a pause if they keep changing (pause_group.go).
 //  3. It writes each archive from these copies and from the other files.
 //  4. If one of the other files has changed meanwhile, it holds all files, and steps 2 and 3 are repeated once.
+
+// roundsOfTimeToRepeat is how many times the first round's duration must be left for a second, which also copies all files.
+const roundsOfTimeToRepeat = 3
 
 // errCopiedByTool reports that a source's archive begins with what a database's own tool writes, and needs no catch-up.
 var errCopiedByTool = errors.New("a database's own tool copies it")
@@ -67,16 +71,21 @@ func (b *snapshotBatch) readArchives(ctx context.Context) (err error) {
 			it.result, it.err = b.storeFullArchiveWithDatabases(ctx, it.req, it.location, b.newStoreProgress())
 		}
 	}
+	began := time.Now()
 	altered := b.catchUpAndStoreArchives(ctx, b.fileByFileItems(), b.holdRequestsForBusyFiles(ctx))
-	if all := lists.Map(altered, holdRequestForAllFiles); len(all) > 0 {
+	obstacle := path.Dir(b.helper.workDir) + " has no room for a copy of all files. Free some space there"
+	// The second round replaces the archives, so a timeout in it would leave none.
+	if deadline, isLimited := ctx.Deadline(); isLimited && time.Until(deadline) < roundsOfTimeToRepeat*time.Since(began) {
+		obstacle = "the timeout leaves no time to read it again. Raise timeout"
+	} else if all := lists.Map(altered, holdRequestForAllFiles); len(all) > 0 {
 		isUndisturbed := func(it *batchItem) bool { return !it.result.Data.Disturbed }
 		b.catchUpAndStoreArchives(ctx, lists.Filter(b.fileByFileItems(), isUndisturbed), all)
 	}
 	b.treatChangedStoresAsDatabases(ctx, lists.Filter(b.fileByFileItems(), (*batchItem).hasAlteredFile))
 	for _, it := range b.fileByFileItems() {
 		if it.hasAlteredFile() {
-			it.markInconsistent(fmt.Errorf("%s has changed before it was read, and %s has no room for a copy of all files. "+
-				"Free some space there, or set incremental = true", it.alteredPath, path.Dir(b.helper.workDir)))
+			it.markInconsistent(fmt.Errorf("%s has changed before it was read, and %s, or set incremental = true",
+				it.alteredPath, obstacle))
 		}
 		b.recordRowCounts(ctx, &it.result, it.location.path, it.databases)
 	}
@@ -143,7 +152,10 @@ func (b *snapshotBatch) storeHelperArchive(ctx context.Context, it *batchItem) e
 		go func() {
 			defer close(ended)
 			var err error
-			it.alteredPath, err = b.helper.readArchive(call, it.snapshotFolder.Name, path.Base(it.location.path), to)
+			it.alteredPath, err = b.helper.readArchive(call, archiveRequest{
+				Folder: it.snapshotFolder.Name, FileName: path.Base(it.location.path),
+				HasDatabases: len(it.databases)+len(it.fileBasedDatabases.relativeDirs) > 0,
+			}, to)
 			_ = to.CloseWithError(err)
 		}()
 		return readCloser{archive, func() error { cancel(); _ = archive.Close(); <-ended; return nil }}, nil
@@ -211,6 +223,8 @@ type holdRequest struct {
 type archiveRequest struct {
 	Folder, FileName string
 	IsFirst          bool
+	// HasDatabases is set if a file that looks like a log may be a journal.
+	HasDatabases bool
 }
 
 // archiveChunk is a part of an archive. Altered is the result of changes.ChangeTracker.WriteArchive, in the last one.
@@ -221,11 +235,11 @@ type archiveChunk struct {
 }
 
 // readArchive copies the archive of a source to to. It fetches each chunk while the previous one is written.
-func (c *helperClient) readArchive(ctx context.Context, folder, fileName string, to io.Writer) (altered string, _ error) {
+func (c *helperClient) readArchive(ctx context.Context, q archiveRequest, to io.Writer) (altered string, _ error) {
 	written := make(chan error, 1)
 	written <- nil
-	for isFirst := true; ; isFirst = false {
-		a, err := c.call(ctx, helperRequest{Archive: &archiveRequest{folder, fileName, isFirst}})
+	for q.IsFirst = true; ; q.IsFirst = false {
+		a, err := c.call(ctx, helperRequest{Archive: &q})
 		if err == nil && len(a.Chunk.Data) == 0 && !a.Chunk.IsLast {
 			err = errUnexpectedHelperResponse
 		}

@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"io"
 	"path"
+	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
@@ -48,6 +51,7 @@ func (h *helperServer) nextArchiveChunk(q archiveRequest) (archiveChunk, error) 
 		t.archive = &pendingArchive{chunks: make(chan archiveChunk, 1)}
 		go t.archive.write(t.ChangeTracker, changes.ArchiveOptions{
 			CopiesDir: path.Join(h.workDir, restic.ChangedFilesDir), FileName: q.FileName,
+			MayChange: func(file string) bool { return !q.HasDatabases && isCachedOrSession(file) },
 		})
 	}
 	chunk, isOpen := <-t.archive.chunks
@@ -55,6 +59,14 @@ func (h *helperServer) nextArchiveChunk(q archiveRequest) (archiveChunk, error) 
 		return chunk, t.archive.err
 	}
 	return chunk, nil
+}
+
+// isCachedOrSession reports whether a file lies in a directory of logs or caches, or is one of PHP's sessions.
+func isCachedOrSession(file string) bool {
+	dir, name := path.Split(strings.ToLower(file))
+	return strings.HasPrefix(name, "sess_") || slices.ContainsFunc(state.LogAndCacheDirectoryNames(), func(cache string) bool {
+		return strings.Contains("/"+dir, "/"+cache+"/")
+	})
 }
 
 func (p *pendingArchive) write(t *changes.ChangeTracker, options changes.ArchiveOptions) {

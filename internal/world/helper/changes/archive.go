@@ -50,6 +50,8 @@ func (t *ChangeTracker) keepListing(l directoryListing) *keptListing {
 type ArchiveOptions struct {
 	CopiesDir string // CopiesDir is the directory that has received the copies of changed files.
 	FileName  string // FileName is the name under which a source that is a single file is stored.
+	// MayChange selects the files that do not count as altered, because no other file depends on them. It may be nil.
+	MayChange func(path string) bool
 }
 
 // WriteArchive writes a tar archive of the tree as the last comparison has copied it. Source.IsForArchive must be set.
@@ -198,7 +200,9 @@ func (a *archiver) writeMissingFiles() error {
 		a.missing = left
 	}
 	for _, f := range a.missing {
-		a.altered = f.name
+		if a.MayChange == nil || !a.MayChange(f.name) {
+			a.altered = f.name
+		}
 		if _, err := a.writeFromTree(f.name, f.name, func(st *unix.Stat_t) bool { return !isDirectory(st) }); err != nil {
 			return err
 		}

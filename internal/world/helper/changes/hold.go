@@ -32,16 +32,18 @@ func (r holdRule) selects(dir string, f *file) bool {
 const maxBytesHeldForAnHour = 1 << 30
 
 // HoldBusyFiles makes the next comparisons copy the recently changed files and those at the given paths, or as many of
-// these as fit into room bytes. It returns the size of the files that it holds.
+// these as fit into room bytes. The paths alone may take 60 % more. It returns the size of the files that it holds.
 func (t *ChangeTracker) HoldBusyFiles(paths []string, room int64) (bytes int64, _ error) {
 	var clean []string
 	for _, p := range paths {
 		clean = append(clean, path.Clean(p))
 	}
 	now := time.Now()
-	rules := []holdRule{{now.Add(-time.Hour), clean}, {now.Add(-time.Minute), clean}, {paths: clean}}
+	rules := []holdRule{{now.Add(-time.Hour), clean}, {now.Add(-time.Minute), clean}, {paths: clean},
+		{changedSince: now.Add(-time.Minute)}}
 	sizes, err := t.heldBytes(rules)
-	for i, limit := range []int64{min(room, maxBytesHeldForAnHour), room, room} {
+	roomForPaths := room * 8 / 5 // A database can't do without its copy.
+	for i, limit := range []int64{min(room, maxBytesHeldForAnHour), room, roomForPaths, room} {
 		if err == nil && sizes[i] <= limit {
 			t.held = rules[i]
 			return sizes[i], nil
