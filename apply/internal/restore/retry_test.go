@@ -21,7 +21,7 @@ func TestRetryReplaysWhatTheFailedRestoreWould(t *testing.T) {
 		restoreOf("target", document.Replay{Database: "wiki_db", Target: at.Add(-time.Hour)}),
 		restoreOf("uploads"),
 	}}
-	for volume, want := range map[string]string{"all": "2025-03-10T02:55:00Z", "target": "2025-03-10T01:55:00Z", "uploads": backup} {
+	for volume, want := range map[string]string{"all": backup + "+wal", "target": "2025-03-10T01:55:00Z", "uploads": backup} {
 		failed := restore.FailedApplications{{Restore: "r1", Parts: []string{"volume." + volume}}}
 		message := strings.Join(failed.CauseAndRetryMessages(p), "\n")
 		if !strings.HasSuffix(message, "requeen apply -restore="+want+" -only=volume."+volume) {
