@@ -90,10 +90,20 @@ func (bh *BackupHistory) RestoreArgumentToRepeat(r state.RestoreRecord, sourceID
 			return state.TimeArgument(target)
 		}
 	}
-	if len(r.ReplayTo) == 0 {
+	named := lists.Find(bh.ReadableManifestsOfSwarm(), func(b state.Backup) bool { return b.ID == r.Backup })
+	isNotReplayed := func(database string) bool {
+		_, isReplayed := r.ReplayTo[database]
+		return !isReplayed
+	}
+	// A database that was restored without its WAL to undo a loss of rows would lose them again.
+	avoidsLoss := slices.ContainsFunc(named.Data, func(held state.BackupData) bool {
+		return slices.Contains(sourceIDs, held.ID()) && bh.HasLostRowsSince(held.ID(), named.TakenAt) &&
+			slices.ContainsFunc(restorepoint.DatabasesWithWAL(bh.Declared, bh.Observed, named.ID, held), isNotReplayed)
+	})
+	if len(r.ReplayTo) == 0 || avoidsLoss {
 		return r.Backup
 	}
-	return bh.RestoreArgumentForLostData(r.Backup, sourceIDs...)
+	return cmdline.WithWAL(r.Backup)
 }
 
 // WALGoal returns the goal that the WAL of a database is stored.

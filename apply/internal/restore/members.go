@@ -128,8 +128,8 @@ func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreRetur
 	stepOf := func(m document.StoreMember) document.Step {
 		// an earlier run has restored the member, or it stays empty
 		none := document.Step{DataRestore: &document.DataRestore{Backup: s.Backup}}
-		return lists.Find(append(slices.Clone(t.Plan.Steps), none), func(step document.Step) bool {
-			return step.ID == 0 || step.Kind == document.RestoreVolume && RestoredSourceID(step) == m.Source
+		return lists.Find(slices.Concat(t.Plan.Steps, t.Plan.StepsDoneEarlier(), []document.Step{none}), func(step document.Step) bool {
+			return step.Kind == "" || step.Kind == document.RestoreVolume && RestoredSourceID(step) == m.Source
 		})
 	}
 	unfilled := map[replicaMemberKey]error{}
@@ -139,10 +139,8 @@ func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreRetur
 			return stepOf(o).DataRestore.Backup < step.DataRestore.Backup && o.Member.Role != database.Secondary
 		})
 		isJustRestored := t.runner.hasRestoredData(step) && !t.Journal.Outcomes[step.ID].Skipped
-		if reloads && !isJustRestored { // A reload can be repeated.
-			isJustRestored = slices.ContainsFunc(t.Plan.StepsDoneEarlier(), func(s document.Step) bool {
-				return RestoredSourceID(s) == m.Source
-			})
+		if reloads && !isJustRestored { // A reload can be repeated, so it also follows a step of an earlier run.
+			isJustRestored = step.ID == 0 && step.Kind == document.RestoreVolume
 		}
 		isAwaited := slices.ContainsFunc(t.pendingChecks, func(d state.Debt) bool { return d.Name == m.Member.Service })
 		key := replicaMemberKey{m.Member.Service, m.Node}

@@ -71,7 +71,14 @@ func (e Expectation) looksNew(lost []state.Table, now state.Contents) bool {
 		return false
 	}
 	hasLostMostTables := len(lost) > max(maxQueueTables, len(durableTables(e.Restored))/2)
-	mayHaveRenamedThem := 2*now.Rows >= e.Restored.Rows // A release migrates an older schema when it starts.
+	restored := e.Restored.List()
+	var rowsInNewTables int64
+	for _, t := range now.List() {
+		if !slices.ContainsFunc(restored, func(was state.Table) bool { return was.Mark == t.Mark }) {
+			rowsInNewTables += t.Rows
+		}
+	}
+	mayHaveRenamedThem := 2*rowsInNewTables >= rowsLost(lost, now) // A release migrates an older schema when it starts.
 	return now.Count == 0 || hasLostMostTables && !mayHaveRenamedThem
 }
 

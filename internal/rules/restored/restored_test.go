@@ -32,6 +32,7 @@ func TestLack(t *testing.T) {
 		"it drains two queues":        {Expectation{Restored: full}, sql(0, 0, 50, 200), ""},
 		"its only table is a queue":   {Expectation{Restored: sql(1000)}, sql(0), ""},
 		"Redis drains its keys":       {Expectation{Restored: counts("redis", 1000)}, counts("redis"), ""},
+		"only a large table is left":  {Expectation{Restored: sql(100, 100, 100, 5000)}, sql(0, 0, 0, 5000), "other files"},
 		"a migration renames tables":  {Expectation{Restored: full}, renamed, ""},
 		"it has no tables":            {Expectation{Restored: full}, sql(), "other files"},
 		"it has a new schema":         {Expectation{Restored: full}, sql(0, 0, 1, 0), "lacks most rows of 3 others"},

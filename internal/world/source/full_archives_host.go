@@ -64,7 +64,8 @@ func (h *helperServer) nextArchiveChunk(q archiveRequest) (archiveChunk, error) 
 // isCachedOrSession reports whether a file lies in a directory of logs or caches, or is one of PHP's sessions.
 func isCachedOrSession(file string) bool {
 	dir, name := path.Split(strings.ToLower(file))
-	return strings.HasPrefix(name, "sess_") || slices.ContainsFunc(state.LogAndCacheDirectoryNames(), func(cache string) bool {
+	isSession := strings.HasPrefix(name, "sess_") || strings.HasSuffix(dir, "framework/sessions/")
+	return isSession || slices.ContainsFunc(state.LogAndCacheDirectoryNames(), func(cache string) bool {
 		return strings.Contains("/"+dir, "/"+cache+"/")
 	})
 }

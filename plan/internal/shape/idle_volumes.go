@@ -2,6 +2,7 @@ package shape
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/base/diag"
@@ -16,7 +17,7 @@ import (
 func (s *changePlanner) requireApprovalOfIdleVolumes(removed *state.SwarmNode) {
 	backedUp := applications.DiscoveredSourcesOfNewestBackups(s.Cluster.Declared.Cluster.Name, s.Cluster.Observed.OwnRepositories())
 	left := lists.Filter(backedUp, func(d state.BackupData) bool {
-		isCurrentData := d.IsIdleVolume() && !d.IsLeftBehind && !s.Cluster.Durability.IsDisposable(d.ID())
+		isCurrentData := s.isUnmountedNow(d) && !d.IsLeftBehind && !s.Cluster.Durability.IsDisposable(d.ID())
 		return isCurrentData && d.NodeID == removed.ID && s.Cluster.Membership.Successor(d.Node, d.NodeID) == nil
 	})
 	if len(left) == 0 {
@@ -29,4 +30,11 @@ func (s *changePlanner) requireApprovalOfIdleVolumes(removed *state.SwarmNode) {
 			left[0].Node, words.Some(ids)),
 		Remedy: fmt.Sprintf("To keep it, write replaces = [%q] into the block of another node. To give it up, approve this code.",
 			left[0].Node)})
+}
+
+// isUnmountedNow reports whether a backed-up source is a named volume that was idle, or whose services have been removed.
+func (s *changePlanner) isUnmountedNow(d state.BackupData) bool {
+	wasOfServices := d.Kind == state.DataVolume && d.Anonymous == "" && len(d.Containers) == 0
+	return d.IsIdleVolume() || wasOfServices && !d.Shared && !d.Empty() &&
+		!slices.ContainsFunc(s.Cluster.Observed.Swarm.Applications, func(a state.Application) bool { return a.MountsVolume(d.Subject()) })
 }
