@@ -411,7 +411,7 @@ func (s *swarm) oneVerifiedBackup() backup {
 	entries, err := os.ReadDir(filepath.Join(s.repository(), s.lab.Name()))
 	must(s.t, err)
 	for _, e := range entries {
-		if e.Name() != list[0].ID && e.Name() != "lock" && e.Name() != "absent" {
+		if !slices.Contains([]string{list[0].ID, "lock", "absent", "opened"}, e.Name()) {
 			s.t.Errorf("the repository holds %s beside the backup", e.Name())
 		}
 	}
