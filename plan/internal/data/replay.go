@@ -131,6 +131,9 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 		replay := lists.Find(replays, func(r document.Replay) bool { return r.Database == database })
 		restoredAt, unreachableUntil := cmp.Or(replay.StoredUntil, b.TakenAt), planner.UnreachableUntil(b.ID, held, database)
 		repeated, fork := p.restoreToRepeat(b.ID, held), planner.UndecidedFork(b.ID, held, database)
+		if replay.Database != "" && p.finder.RequestsAllWAL() && p.Cluster.History.HasLostRowsSince(held.ID(), b.TakenAt) {
+			planner.RequireApprovalOfReplayedLoss(database)
+		}
 		dropsCommits := replay.Database == "" && p.mayExpectStoredCommits(r, d) && planner.MayHaveCommitsAfter(b, held, database)
 		switch {
 		case repeated != nil && p.wantsLaterCommits(r, d, database):

@@ -62,6 +62,14 @@ func (p Planner) RequireApprovalOfUnusedWAL(b *state.Backup, held state.BackupDa
 	p.Plan.Hazards = append(p.Plan.Hazards, hazard)
 }
 
+// RequireApprovalOfReplayedLoss adds the hazard that all stored WAL of a database includes a loss of rows.
+func (p Planner) RequireApprovalOfReplayedLoss(database string) {
+	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderCopyUsed,
+		Text: "A later backup has found that " + database + " has lost rows. A replay of all stored WAL loses them again.",
+		Remedy: "If that was intended, approve this. To find the time before the loss: requeen backup history " +
+			words.Argument(database)})
+}
+
 // HasServerStoredAfter reports whether the server that a backup has copied has stored WAL after a time, in any stream.
 func (p Planner) HasServerStoredAfter(b *state.Backup, held state.BackupData, database string, at time.Time) bool {
 	base, isBase := walchain.BaseIn(b.ID, held, database)

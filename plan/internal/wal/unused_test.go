@@ -33,6 +33,11 @@ func TestNoRestoreDropsStoredCommitsSilently(t *testing.T) {
 		st.Repositories[0].Restores = []state.RestoreNote{{At: ago(time.Minute), Epoch: newest.Epoch,
 			RevertedPart: state.RevertedPart{ID: "volume.pg", From: newest.ID, IsComplete: true, OutdatedAt: newest.TakenAt}}}
 	}
+	lostRows := func(st *state.State, _ *state.LocalDatabase) {
+		suspect := baseBackup(st, 2*time.Hour)
+		suspect.Data[0].Suspect, suspect.Data[0].LostSince = "has lost rows", id
+		plantest.Keep(st, suspect, baseBackup(st, 5*time.Hour))
+	}
 	stoppedInBackup := func(st *state.State, _ *state.LocalDatabase) {
 		st.Repositories[0].Backups[0].Data[0].Databases[0].WAL = nil
 	}
@@ -52,10 +57,11 @@ func TestNoRestoreDropsStoredCommitsSilently(t *testing.T) {
 		"an older ID+wal":         {restore: plantest.Aged(29*time.Hour).ID + "+wal", until: ago(time.Hour)},
 		"an ID+wal before a gap": {restore: plantest.Aged(29*time.Hour).ID + "+wal", edit: withGap, until: ago(20 * time.Hour),
 			needsApproval: true},
-		"+wal after a restore":   {restore: "latest+wal", edit: undone, until: ago(time.Hour)},
-		"+wal up to damage":      {restore: id + "+wal", edit: damaged, until: ago(3 * time.Hour), needsApproval: true},
-		"ID+wal without a base":  {restore: id + "+wal", edit: stoppedInBackup, until: ago(time.Hour)},
-		"latest+wal without one": {restore: "latest+wal", edit: stoppedInBackup, until: ago(time.Hour)},
+		"+wal with a loss of rows": {restore: "latest+wal", edit: lostRows, until: ago(time.Hour), needsApproval: true},
+		"+wal after a restore":     {restore: "latest+wal", edit: undone, until: ago(time.Hour)},
+		"+wal up to damage":        {restore: id + "+wal", edit: damaged, until: ago(3 * time.Hour), needsApproval: true},
+		"ID+wal without a base":    {restore: id + "+wal", edit: stoppedInBackup, until: ago(time.Hour)},
+		"latest+wal without one":   {restore: "latest+wal", edit: stoppedInBackup, until: ago(time.Hour)},
 	} {
 		g := running(test.edit)
 		g.Restore, g.Only = test.restore, []string{"volume.pg"}
