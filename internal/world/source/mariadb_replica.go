@@ -110,7 +110,7 @@ func (r *Reader) loadDumpIntoReplica(
 	default:
 		stop()
 		_ = input.Close()
-		<-dumped
+		<-dumped //nolint:errcheck // The dump fails only because its output was closed.
 		err = cmp.Or(loadErr, errors.New("its client has ended before the dump"))
 	}
 	position, isFound := database.FindBinaryLogPosition(head)
