@@ -21,6 +21,8 @@ import (
 const (
 	compressWindow = 256 << 10
 	compressorsMax = 2
+	// maxSmallInput is the size up to which a new encoder costs more than the compression itself.
+	maxSmallInput = 64 << 10
 )
 
 // Compressors is how many pieces are compressed at once.
@@ -30,6 +32,14 @@ func Compressors() int { return min(runtime.GOMAXPROCS(0), compressorsMax) }
 // than the one that reads. When it returns no goroutine of it is left, and after a failure
 // nothing more was written: what stands in the queue is not worth a slow line's time.
 func Compress(dst io.Writer, src io.Reader, n int) error {
+	head, err := io.ReadAll(io.LimitReader(src, maxSmallInput+1))
+	if err != nil {
+		return err
+	}
+	if len(head) > 0 && len(head) <= maxSmallInput {
+		_, err := dst.Write(CompressAll(head))
+		return err
+	}
 	if n > 1 {
 		defer process.LowerGCPercent()()
 	}
@@ -41,7 +51,10 @@ func Compress(dst io.Writer, src io.Reader, n int) error {
 	if err != nil {
 		return err
 	}
-	if _, err := io.Copy(z, src); err != nil {
+	if _, err = z.Write(head); err == nil && len(head) > 0 {
+		_, err = io.Copy(z, src)
+	}
+	if err != nil {
 		out.shut.Store(true)
 		_ = z.Close()
 		return err

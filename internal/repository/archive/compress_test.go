@@ -29,7 +29,7 @@ func halfNoise(seed uint64, n int) []byte {
 // no more room than it must.
 func TestCompressInPieces(t *testing.T) {
 	const piece = 4 * compressWindow
-	for _, n := range []int{0, 1, 1 << 16, piece - 1, piece, piece + 1, 5*piece + 17} {
+	for _, n := range []int{0, 1, maxSmallInput, maxSmallInput + 1, piece - 1, piece, piece + 1, 5*piece + 17} {
 		want := halfNoise(uint64(n), n)
 		var stored bytes.Buffer
 		if err := Compress(&stored, bytes.NewReader(want), Compressors()); err != nil {
