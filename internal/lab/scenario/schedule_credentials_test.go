@@ -30,7 +30,7 @@ func TestScheduleCredentials(t *testing.T) {
 	s.does("plan", "-out", reviewed)
 	s.env = append(s.env, objectstore.AdminKey.Env()...)
 	s.refuses([]string{"RQ518", "can permanently delete"}, "apply", "-auto-approve")
-	s.refuses([]string{"RQ518", "was not installed"}, "apply", reviewed)
+	s.refuses([]string{"RQ518", "Nothing was"}, "apply", reviewed)
 	s.noSchedule("m1")
 	s.env = append(s.env, objectstore.ServerKey.Env()...)
 	s.does("apply", "-auto-approve")
