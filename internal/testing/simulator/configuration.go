@@ -62,6 +62,8 @@ func (r *Run) configure(a arguments) {
 		r.enableWAL()
 	case "dumps", "only-dumps":
 		r.declareDumps(kind == "only-dumps")
+	case "declared":
+		r.declareSources()
 	case "minimal":
 		r.writeMinimalConfiguration("swarm {}\n  applications {}", "")
 	case "live":

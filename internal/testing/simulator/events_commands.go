@@ -11,8 +11,8 @@ import (
 
 // commandEvents are what people and pipelines do with requeen.
 var commandEvents = []event{
-	{usage: "configure init|scheduled|point-in-time|dumps|only-dumps|minimal|live|swarm-only", requires: canConfigure,
-		run: (*Run).configure},
+	{usage: "configure init|scheduled|point-in-time|dumps|only-dumps|declared|minimal|live|swarm-only",
+		requires: canConfigure, run: (*Run).configure},
 	{usage: "enable-restic", isInstant: true, run: (*Run).enableRestic},
 	{usage: "apply TEXT", weight: 4, run: func(r *Run, a arguments) { r.apply(a.words...) }},
 	{usage: "backup", weight: 4, run: func(r *Run, _ arguments) { r.backUp() }},

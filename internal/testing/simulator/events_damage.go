@@ -15,6 +15,8 @@ type ObjectStore interface {
 	Objects() []string
 	// Damage changes one byte of an object.
 	Damage(key string)
+	// DamageWrites changes one byte of each object that is stored from now on, if its key contains a text.
+	DamageWrites(partOfKey string)
 }
 
 // damageEvents are failures of the storage. Nobody tells requeen of a damaged object.
@@ -26,6 +28,10 @@ var damageEvents = []event{
 	{usage: "damage-backup SERVICE", weight: 1, isHarmful: true, requires: canDamageBackup, run: (*Run).damageBackup},
 	{usage: "damage-object TEXT", isHarmful: true, requires: hasObjectStore, run: func(r *Run, a arguments) {
 		r.damage(strings.Join(a.words, " "))
+	}},
+	{usage: "damage-writes NAME", isHarmful: true, requires: hasObjectStore, run: func(r *Run, a arguments) {
+		r.hasDamage = true
+		r.backend.(ObjectStore).DamageWrites(a.words[0])
 	}},
 	{usage: "fail-backup", weight: 1, isInstant: true, requires: hasObjectStore, run: func(r *Run, _ arguments) {
 		r.fault = failedBackup

@@ -96,3 +96,17 @@ func (r *Run) removeAdvisedBackup(arguments) {
 		}
 	}
 }
+
+// declareSources gives the volume or the directory of each service a block.
+func (r *Run) declareSources() {
+	for _, s := range r.services {
+		if s.kind == kindBind {
+			s.directoryBlock = s.name
+			block := fmt.Sprintf("  directory %q {\n    node = %q\n    path = %q\n  }\n",
+				s.directoryBlock, r.tasksOf(s)[0].Host, s.directory())
+			r.writeConfiguration(backupHeader.ReplaceAllString(r.configuration(), "$0"+block))
+		} else if s.volume() != "" {
+			r.declareVolume(arguments{service: s})
+		}
+	}
+}

@@ -3,6 +3,7 @@
 package simulator_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -20,11 +21,13 @@ import (
 )
 
 // way is a row of the table of guarantees: one way in which the data of the service shop is stored. The service wiki
-// runs beside it. The simulator's model checks every command against the writes of both.
+// runs beside it. Both have a second volume. The simulator's model checks every command against their writes.
 type way struct {
 	name string
-	// settings are the attributes and blocks of a backup block that store data in this way.
+	// settings are the attributes and blocks of a backup block that store data in this way. setUp must set each.
 	settings []string
+	// kind is that of shop, and "" for a database.
+	kind string
 	// setUp configures the cluster, which makes the backup "first".
 	setUp string
 	// store stores the newest state of shop.
@@ -33,43 +36,58 @@ type way struct {
 	part, objects string
 	// damage damages its newest stored object. It is "" if the model does not follow that object.
 	damage string
-	// readBack is the pattern of the keys that a run reads back as soon as it has written them. It is "" if the next run
+	// readBack is a part of the keys that a run reads back as soon as it has written them. It is "" if the next run
 	// reads all that it builds on.
 	readBack string
 	// older is the value of -restore for the state before store, in the words of the event restore.
 	older string
-	// drilledIn is the lab test in which a drill restores it, because the simulator has no sandbox. drillLimit says what a
-	// scheduled drill leaves out, and why.
-	drilledIn, drillLimit string
+	// drill is where a drill restores it, because the simulator has no sandbox.
+	drill labCheck
 	// exemptions says for a guarantee why it can't apply.
 	exemptions map[string]string
 }
 
+// labCheck names a file of the lab's scenarios, and the code in it that shows something.
+type labCheck struct{ file, code string }
+
+var archiveDrill = labCheck{"databases_test.go", `"PostgreSQL of data_postgres started"`}
+
 var ways = []way{{
-	name: "archive", settings: []string{"applications", "volume", "directory"}, setUp: "configure init", store: "backup",
-	part: "volume.shop_data", objects: `/volume-shop`, damage: "damage-backup shop", readBack: "/volume-shop", older: "first source",
-	drilledIn: "TestDatabasesComeBackServing", drillLimit: "a backup with images is drilled only by hand, as the row image explains",
+	name: "archive", settings: []string{"applications"}, setUp: "configure init", store: "backup",
+	part: "volume.shop_data", objects: `/volume-shop_data`, damage: "damage-backup shop", readBack: "/volume-shop_data",
+	older: "first source", drill: archiveDrill,
 }, {
-	name: "incremental", settings: []string{"incremental", "direct"}, setUp: "enable-restic\nconfigure init", store: "backup",
-	part: "volume.shop_data", objects: ` volume-shop`, damage: "damage-backup shop", readBack: ".restic/*/data/", older: "first source",
-	drilledIn: "TestScheduleProves",
+	name: "declared volume", settings: []string{"volume"}, setUp: "configure declared", store: "backup",
+	part: "volume.shop_data", objects: `/volume-shop_data`, damage: "damage-backup shop", readBack: "/volume-shop_data",
+	older: "first source", drill: archiveDrill,
+}, {
+	name: "declared directory", settings: []string{"directory"}, kind: "bind", setUp: "configure declared",
+	store: "backup", part: "directory.shop", objects: `/directory-shop`, damage: "damage-backup shop",
+	readBack: "/directory-shop", older: "first application",
+	drill: labCheck{"drilldata_test.go", `"directory.books: the drill command ended with status"`},
+}, {
+	name: "incremental", settings: []string{"incremental"}, setUp: "enable-restic\nconfigure init", store: "backup",
+	part: "volume.shop_data", objects: ` volume-shop_data`, damage: "damage-backup shop", readBack: "/data/",
+	older: "first source", drill: labCheck{"incremental_test.go", `"restored volume.shop_pgdata"`},
 }, {
 	name: "dump", settings: []string{"database"}, setUp: "configure only-dumps", store: "backup",
-	part: "database.shop_dump", objects: `/database-shop`, damage: "damage-backup shop", readBack: "/database-shop", older: "first source",
-	drillLimit: "an application's drill loads its dumps, which no test covers",
+	part: "database.shop_dump", objects: `/database-shop`, damage: "damage-backup shop", readBack: "/database-shop",
+	older: "first source", drill: labCheck{"guarantees_test.go", `"restored database.orders"`},
 }, {
 	name: "image", settings: []string{"applications"}, setUp: "configure init",
 	store: "docker service update --detach --image " + newImage + " shop\nbackup",
 	part:  "image." + newImage, objects: `/images/image-.*fixed`, older: "first application",
-	drilledIn:  "TestScheduleProves",
-	drillLimit: "without incremental, backups share the image's archive, which the temporary key of a later run can't open",
+	drill:      labCheck{"guarantees_test.go", `"image.localhost/postgres:1"`},
 	exemptions: map[string]string{"consistent": "an image has no time of its own: its service's definition names it"},
 }, {
-	name: "base backup with WAL", settings: []string{"point_in_time"}, setUp: "configure point-in-time\nnote-time\nstore-wal",
-	store: "store-wal", part: "volume.shop_data", objects: `\.wal/shop/.*\.tar`, damage: "damage-wal shop", older: "noted database",
-	drilledIn:  "TestPointInTime",
-	drillLimit: "it replays at most a minute: the host has no identity, and its temporary key opens only the run's own WAL",
+	name: "base backup with WAL", settings: []string{"point_in_time"},
+	setUp: "configure point-in-time\nnote-time\nstore-wal", store: "store-wal",
+	part: "volume.shop_data", objects: `\.wal/shop/.*\.tar`, damage: "damage-wal shop", older: "noted database",
+	drill: labCheck{"point_in_time_test.go", `s.does("backup", "drill", "-on", "w1"), "WAL"`},
 }}
+
+// onlyInLab has the settings that store data in a way that the simulator lacks.
+var onlyInLab = map[string]labCheck{"direct": {"guarantees_test.go", `direct = true`}}
 
 const firstImage, newImage = "localhost/postgres:17", "localhost/postgres:fixed"
 
@@ -109,11 +127,13 @@ func TestEveryWayOfStoringHasItsRow(t *testing.T) {
 	settings := slices.Concat(lists.Map(block.Attributes, func(a schema.AttributeDoc) string { return a.Name }),
 		lists.Map(block.Blocks, func(b schema.BlockDoc) string { return b.Name }))
 	placed := slices.Clone(storesNoData)
-	labTests := readAll(t, "../../lab/scenario/*_test.go")
 	for _, w := range ways {
-		if placed = append(placed, w.settings...); w.drillLimit+w.drilledIn == "" || !strings.Contains(labTests, "func "+w.drilledIn) {
-			t.Errorf("%s is drilled in %q, which is no lab test", w.name, w.drilledIn)
-		}
+		placed = append(placed, w.settings...)
+		w.drill.expectInLab(t, "the drill of "+w.name)
+	}
+	for setting, check := range onlyInLab {
+		placed = append(placed, setting)
+		check.expectInLab(t, setting)
 	}
 	if placed, settings = lists.SortedUnique(placed), lists.SortedUnique(settings); !slices.Equal(placed, settings) {
 		t.Errorf("a backup block has the settings\n%v, but the rows of the table and storesNoData have\n%v", settings, placed)
@@ -123,6 +143,13 @@ func TestEveryWayOfStoringHasItsRow(t *testing.T) {
 		if !strings.Contains(manual, "| "+guarantee+" |") {
 			t.Errorf("the manual lacks the guarantee %s", guarantee)
 		}
+	}
+}
+
+func (c labCheck) expectInLab(t *testing.T, subject string) {
+	t.Helper()
+	if c.code == "" || !strings.Contains(readAll(t, "../../lab/scenario/"+c.file), c.code) {
+		t.Errorf("no lab test shows %s: %q lacks %s", subject, c.file, c.code)
 	}
 }
 
@@ -153,9 +180,44 @@ func try(t *testing.T, w way, check func(*trial)) {
 				t.Log(c.run.Log.String())
 			}
 		}()
-		c.play("hosts 1 1", "deploy shop database tied w1", "deploy wiki files tied w1")
+		c.play("hosts 1 1", "deploy shop "+cmp.Or(w.kind, "database")+" tied w1", "deploy wiki files tied w1")
+		for _, service := range trialServices {
+			c.play("docker service update --detach --mount-add source=" + secondVolume(service) + ",target=/more " + service)
+			c.cluster.WriteFile("w1", secondVolumeFile(service), service)
+		}
 		check(c)
+		c.expectSettings()
 	})
+}
+
+var trialServices = []string{"shop", "wiki"}
+
+// The name of a second volume differs from its service's, since the events find a service's objects by that.
+func secondVolume(service string) string { return "more" + service[:1] }
+
+func secondVolumeFile(service string) string {
+	return simulator.VolumePath(secondVolume(service)) + "/kept"
+}
+
+// recovers applies a recovery, after which the second volumes must have their files. The model follows only the first.
+func (c *trial) recovers() {
+	c.t.Helper()
+	c.play("apply", "expect exit 0")
+	for _, service := range trialServices {
+		if !slices.Contains(c.cluster.Files("w1"), secondVolumeFile(service)) {
+			c.t.Errorf("the recovery has not brought %s", secondVolumeFile(service))
+		}
+	}
+}
+
+func (c *trial) expectSettings() {
+	text, err := os.ReadFile("cluster.rq.hcl")
+	must(c.t, err)
+	for _, setting := range c.settings {
+		if !regexp.MustCompile(`(?m)^ +` + setting + ` +(= +true|[{"])`).Match(text) {
+			c.t.Errorf("the configuration does not set %s:\n%s", setting, text)
+		}
+	}
 }
 
 func (c *trial) play(lines ...string) {
@@ -198,6 +260,9 @@ const loseAllHosts = "reinstall w1\nreinstall m1\nclone"
 // loadsImage returns the expectation that a recovery's plan gives shop the image from after or before store. The model
 // follows only its data.
 func (c *trial) loadsImage(afterStore bool) string {
+	if c.kind != "" { // it has another image
+		return "expect output load image."
+	}
 	if afterStore && strings.Contains(c.store, newImage) {
 		return "expect output load image." + newImage
 	}
@@ -214,7 +279,8 @@ func (c *trial) withOffsite(copyData func()) {
 	copyData()
 	must(c.t, os.WriteFile("cluster.rq.hcl", original, 0o600))
 	c.editConfiguration(`/repository"`, `/offsite"`)
-	c.play(loseAllHosts, "save-plan", "expect no-output RQ467", c.loadsImage(true), "apply", "expect exit 0")
+	c.play(loseAllHosts, "save-plan", "expect no-output RQ467", c.loadsImage(true))
+	c.recovers()
 }
 
 func (c *trial) copiesCarryIt() {
@@ -234,11 +300,9 @@ func (c *trial) backupCopyCarriesIt() {
 
 // runsReadItBack expects a run to read what it has written, and what it builds on.
 func (c *trial) runsReadItBack() {
-	if c.play(c.setUp, c.store); c.drillLimit != "" {
-		c.t.Log("scheduled drills: " + c.drillLimit)
-	}
+	c.play(c.setUp, c.store)
 	if c.readBack != "" {
-		c.play("fail-from 1 storage read *"+c.readBack, "backup", "expect exit 1")
+		c.play("damage-writes "+c.readBack, "backup", "expect exit 1")
 		return
 	}
 	c.damageNewestObject()
@@ -252,14 +316,16 @@ func (c *trial) damageIsRemembered() {
 	c.play("clone", "status", "expect exit 2", "expect output damaged")
 	c.play("save-plan -restore=latest -only=volume.wiki_data", "expect exit 0", "expect no-output older backup")
 	c.play("apply", "expect exit 0", "expect output Stored backup", "status", "expect exit 0")
-	c.play(loseAllHosts, "save-plan", "expect no-output RQ467", "apply", "expect exit 0")
+	c.play(loseAllHosts, "save-plan", "expect no-output RQ467")
+	c.recovers()
 }
 
 // recoveryTakesTheFurthestIntactPoint lets the recovery itself find the damage.
 func (c *trial) recoveryTakesTheFurthestIntactPoint() {
 	c.play(c.setUp, c.store, c.store)
 	c.damageNewestObject()
-	c.play(loseAllHosts, "apply", "expect exit 1", "expect output damaged", "apply", "expect exit 0")
+	c.play(loseAllHosts, "apply", "expect exit 1", "expect output damaged")
+	c.recovers()
 	if !strings.HasPrefix(c.part, "image.") { // A registry has the image, so nothing is lost.
 		c.play("expect output RQ467")
 	}
@@ -268,7 +334,7 @@ func (c *trial) recoveryTakesTheFurthestIntactPoint() {
 
 // planNamesDifferentTimes makes shop and wiki one application, whose newest data only one of them can get.
 func (c *trial) planNamesDifferentTimes() {
-	for _, service := range []string{"shop", "wiki"} {
+	for _, service := range trialServices {
 		c.play("docker service update --detach --label-add com.docker.stack.namespace=site " + service)
 	}
 	c.play(c.setUp, c.store)
@@ -299,5 +365,5 @@ func (c *trial) restoreOutlastsTheSwarm() {
 	c.play(c.setUp, c.store, "backup", failBackup, "restore "+c.older+" shop")
 	c.play("expect exit 1", "expect output restored, but not backed up")
 	c.play(loseAllHosts, "save-plan", "expect no-output RQ467", "expect output was restored", c.loadsImage(false))
-	c.play("apply", "expect exit 0")
+	c.recovers()
 }

@@ -35,6 +35,8 @@ type service struct {
 	// hasDump is set while a database block names it. With hasOnlyDump its volume is excluded.
 	hasDump, hasOnlyDump bool
 	mirror               mirrorState
+	// directoryBlock is the label of the block that declares its directory, or "".
+	directoryBlock string
 	// wasLeftOut is set once -exclude has named its data.
 	wasLeftOut bool
 	// wasSeen is set once any apply or backup has run beside the service.
@@ -121,7 +123,7 @@ func (s *service) homeID() string {
 	if s.volume() != "" {
 		return "volume." + s.volume()
 	}
-	return "directory." + s.directory()
+	return "directory." + cmp.Or(s.directoryBlock, s.directory())
 }
 
 const writePrefix = "write-"

@@ -14,6 +14,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"sync"
 	"time"
@@ -161,6 +162,12 @@ func (c *Cluster) ExchangeAddresses(name, other string) {
 func (c *Cluster) MakeDirectory(name, dir string) {
 	defer c.lock()()
 	c.host(name).makeDirectory(dir)
+}
+
+// WriteFile writes a file into an existing directory of a host.
+func (c *Cluster) WriteFile(name, file, content string) {
+	defer c.lock()()
+	c.host(name).find(path.Dir(file)).write(path.Base(file), content)
 }
 
 // SetDirectoryIdentity gives a directory the inode number and the birth time that a frozen record has of it.

@@ -21,6 +21,8 @@ import (
 type storage struct {
 	objects map[string]object
 	isDown  bool
+	// damagedWrites is a part of the keys of the objects that are stored with a wrong byte, or "".
+	damagedWrites string
 	// packContents names the source whose data a pack of restic holds, by the pack's ID.
 	packContents map[string]string
 }
@@ -51,6 +53,12 @@ func (c *Cluster) Damage(object string) {
 	} else {
 		content[len(content)/2] ^= 0xFF
 	}
+}
+
+// DamageWrites changes one byte of each object that is stored from now on, if its key contains a text.
+func (c *Cluster) DamageWrites(partOfKey string) {
+	defer c.lock()()
+	c.storage.damagedWrites = partOfKey
 }
 
 // OpenStore implements workspace.Dependencies.OpenStore, for URLs of any scheme.
@@ -88,6 +96,9 @@ func (*upload) Cancel()         {}
 func (b *bucket) Create(ctx context.Context, key string) (store.Writer, error) {
 	return &upload{commit: func(content []byte) error {
 		return b.do(ctx, "write", key, func(objects map[string]object) error {
+			if part := b.process.cluster.storage.damagedWrites; part != "" && strings.Contains(key, part) {
+				content[len(content)/2] ^= 0xFF
+			}
 			objects[b.root+key] = object{content, time.Now()}
 			return nil
 		})
