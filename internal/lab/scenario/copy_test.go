@@ -38,7 +38,7 @@ type stagedShop struct {
 }
 
 // TestCopy makes and refreshes a masked copy of one application, while the original is written to. The original's
-// repository stays as it is, and recovers the original afterwards. make torture adds a failed script and a killed run.
+// repository stays as it is. make torture adds a failed script, a killed run, and the recovery of the original.
 func TestCopy(t *testing.T) {
 	s := newStagedShop(t)
 	stored := s.repositoryDigests()
@@ -64,7 +64,9 @@ func TestCopy(t *testing.T) {
 		t.Errorf("the copy had %d rows, and has %d after its refresh", first, refreshed)
 	}
 	s.expectRepository(stored)
-	s.originalRecovers(backedUp)
+	if torture() {
+		s.originalRecovers(backedUp)
+	}
 }
 
 func (s *stagedShop) failedScriptStartsNothing() {

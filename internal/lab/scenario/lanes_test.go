@@ -17,9 +17,9 @@ import (
 // lanes run side by side, since a lab mostly waits. One more lane has all tests that are not named here. The large
 // labs share a lane: Linux's default limit of inotify instances allows about 14 hosts.
 var lanes = []string{
-	"TestRoundTrip",
-	"TestThreeManagers|TestShapeOn28|TestMonth",
-	"TestApplications|TestDatabases|TestDataIncremental|TestRoundTripOfTwoNodes",
+	"TestRoundTrip|TestCopy|TestMoveOfAServer",
+	"TestThreeManagers|TestShapeOn28|TestMonth|TestRollingReboot",
+	"TestApplications|TestDatabases|TestDataIncremental|TestEveryNodeIsStopped",
 }
 
 // programVariable hands the built program to the lanes.

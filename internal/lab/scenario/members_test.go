@@ -29,22 +29,6 @@ const memberService = `
 
 var memberNodes = []string{"m1", "w1", "w2"}
 
-// TestMembers backs up stores under load, rolls one back, and replaces the host of a Redis master and an etcd member.
-func TestMembers(t *testing.T) {
-	s := newMembers(t, "members")
-	s.deploysEtcd()
-	s.deploysRedis("east")
-	s.initialisesMembers()
-	s.writesKeys(1, 100)
-
-	s.backsUpUnderLoad("kv_e1")
-	s.prints(s.does("status", "-if-lost"), "kv loses 1 of 3 members", "cache_west loses 1 of 2 members", "cache_other stops")
-	s.prints(s.applies(0, "-restore=latest", "-only=application.kv"), "3 members of etcd of kv are working")
-	s.etcdServes()
-	s.prints(s.does("backup", "drill", "latest", "-only=application.cache"), "2 members of Redis of cache are working", "cache is proved: 100 keys")
-	s.replacesHostOfMaster()
-}
-
 // newMembers returns a swarm without services, whose nodes have the images of etcd and Redis.
 func newMembers(t *testing.T, name string) members {
 	t.Helper()

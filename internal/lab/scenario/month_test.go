@@ -18,7 +18,7 @@ const monthDirectory = "../../testing/simulator/testdata/lab"
 // TestMonth runs the simulator's events and invariants on real engines. If the outcomes differ from those in memory,
 // the simulated cluster does not behave like Docker.
 func TestMonth(t *testing.T) {
-	scripts := []string{"move", "way-back", "recreated-volume"}
+	scripts := []string{"move"}
 	if torture() {
 		scripts = monthScripts(t)
 	}

@@ -34,7 +34,7 @@ type walShop struct {
 }
 
 // TestPointInTime adds a point_in_time block to init's configuration, and restores a database under pgbench. make
-// torture adds a killed upload, damaged WAL, a lost slot, a drill and the loss of all hosts.
+// torture adds a copy, another timeline, a killed upload, damaged WAL, a lost slot, a drill and the loss of all hosts.
 func TestPointInTime(t *testing.T) {
 	s := newWALShop(t)
 	s.prints(s.run("plan"), diag.WALRefused, "max_slot_wal_keep_size")
@@ -45,11 +45,15 @@ func TestPointInTime(t *testing.T) {
 
 	target, later := s.commitsForSomeSeconds(), s.commitsForSomeSeconds()
 	s.commitsAndAwaitsTheTimer()
-	s.copiesAsOf(later)
+	if torture() {
+		s.copiesAsOf(later)
+	}
 	s.undoesRestoreUnderWriter(target)
 	s.restoresTo(target)
-	s.restoresTo(later) // This time lies on the timeline that the first restore has left.
-	s.bringsDroppedDatabaseBack()
+	if torture() {
+		s.restoresTo(later) // This time lies on the timeline that the first restore has left.
+		s.bringsDroppedDatabaseBack()
+	}
 	s.undoesDeletionFromThePage()
 	if torture() {
 		s.restoresLastStoredCommit()

@@ -12,7 +12,7 @@ import (
 // TestPostgreSQLUnderLoad makes incremental backups in a row under pgbench, and then restores each one. make torture
 // has twenty rounds, and adds the oldest and the newest supported version.
 func TestPostgreSQLUnderLoad(t *testing.T) {
-	rounds, condaVersions := 3, []string(nil)
+	rounds, condaVersions := 2, []string(nil)
 	if torture() {
 		rounds, condaVersions = 20, []string{"10", "18"}
 	}

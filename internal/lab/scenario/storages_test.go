@@ -38,8 +38,8 @@ func (s *shop) usesEveryStorage() {
 	s.deployBooks()
 	gateway := objectstore.StartProtected(s.t, "127.0.0.1")
 	providers := objectstore.Providers
-	if !torture() { // one with versions, and one without
-		providers = []objectstore.Provider{objectstore.Backblaze, objectstore.Garage}
+	if !torture() { // TestBreakIn goes on with a bucket that has versions, and TestFirstHour has one without
+		providers = nil
 	}
 	for _, provider := range providers {
 		s.t.Run(provider.Name, func(t *testing.T) { s.newStorage(t).atProvider(gateway, provider).runsEveryOperation() })
