@@ -65,14 +65,15 @@ recording: build
 	$(GO) run ./internal/lab/record -out internal/lab/demo.svg -- internal/lab/demo.sh $(BIN)
 
 # The tags of the tests: none for the quick suite, slow for what takes minutes, lab for real swarms, and
-# torture, with lab, for the scenarios that make test-lab has no time for. A tag adds files and leaves out none.
+# torture, with one of those, for rare cases that .ci/run has no time for. A tag adds files and leaves out none.
 ALL_TAGS := slow,lab,torture
 
 # Tests, the programs that they build and the linter compile with the same flags, so each package is compiled
-# once, also for another clone.
+# once, also for another clone. Without debugging information, compiling and linking take less time.
+MODULE := github.com/requeen/requeen
 NO_LAB := test simulate scripts enumerations race lint lint-tools browser-test torture-1 torture-2
 $(NO_LAB) test-lab torture-%: export CGO_ENABLED = 0
-$(NO_LAB) test-lab torture-%: export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false
+$(NO_LAB) test-lab torture-%: export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false -gcflags=$(MODULE)/...=-dwarf=false
 # Collecting memory less often saves a fifth of the work. Not in labs, which measure the program's memory.
 $(NO_LAB): export GOGC = 400
 lint: export GOMEMLIMIT = 6GiB
@@ -97,9 +98,10 @@ lab-tools:
 tests_in = ^($(shell grep -Eho '^func (Test|Fuzz|Example)\w*' $(1) | cut -c6- | paste -sd'|'))$$
 
 # ONLY_SLOW runs the tests of the files with the tag, so that .ci/run does not run the quick ones twice.
-SLOW_FILES = $(shell grep -rlx --include='*_test.go' '//go:build slow' .)
+SLOW_TAGS := slow
+SLOW_FILES = $(shell grep -rlxE --include='*_test.go' '//go:build slow$(if $(findstring torture,$(SLOW_TAGS)),( && torture)?)' .)
 SLOW_PACKAGES = $(sort $(dir $(SLOW_FILES)))
-ONLY_SLOW = -tags slow -run '$(call tests_in,$(SLOW_FILES))'
+ONLY_SLOW = -tags $(SLOW_TAGS) -run '$(call tests_in,$(SLOW_FILES))'
 # The slow tests of these packages start processes by the thousand, and run before the labs. Those of
 # the others only compute, and run beside the labs, which mostly wait.
 SCRIPTED := ./internal/world/host/% ./internal/cli/%
@@ -109,8 +111,13 @@ MEMORY = $(shell [ -w /dev/shm ] && ! grep -q ' /dev/shm .*noexec' /proc/mounts 
   [ "$$(df -Pk /dev/shm | awk 'END { print $$4 }')" -gt 2000000 ] && echo /dev/shm)
 IN_MEMORY = TMPDIR=$(or $(TMPDIR),$(MEMORY),/tmp)
 
-# Some packages mostly wait, so more of them run at once than there are processors.
-QUICK_TESTS = $(IN_MEMORY) $(TEST) -p 4 -parallel 8 -timeout 30m ./...
+# Linking the test programs is a third of the work, so link.sh keeps them. Some packages mostly wait, so more of them
+# run at once than there are processors. The simulator takes longest, and starts first.
+# For the tests of one package: make test PACKAGES=./plan
+PACKAGES ?= ./internal/testing/simulator ./...
+QUICK_TESTS = $(IN_MEMORY) RQ_LINKED='$(LINKED)' $(TEST) -toolexec "'$(CURDIR)/internal/testing/link.sh'" \
+  -p 6 -parallel 8 -timeout 30m $(PACKAGES)
+LINKED = $(shell $(GO) env GOCACHE)/requeen-tests
 test: go-version tools
 	$(QUICK_TESTS)
 unit: test
@@ -126,7 +133,7 @@ scripts: go-version tools
 
 # Of the largest enumerations a sample. All, as in make torture: make enumerations RQ_SAMPLE=
 RQ_SAMPLE ?= 1
-ENUMERATION_TESTS = $(IN_MEMORY) $(TEST) $(ONLY_SLOW) -timeout 2h $(filter-out $(SCRIPTED),$(SLOW_PACKAGES))
+ENUMERATION_TESTS = $(IN_MEMORY) $(TEST) $(ONLY_SLOW) -p 3 -timeout 2h $(filter-out $(SCRIPTED),$(SLOW_PACKAGES))
 enumerations: go-version tools
 	@RQ_SAMPLE=$(RQ_SAMPLE) $(ENUMERATION_TESTS)
 
@@ -175,12 +182,13 @@ torture: go-version
 torture-%: export RQ_SEED ?= 1
 
 # The quick tests, the scripts, and the tests that need a lab or a browser but are no scenarios.
-LAB_FILES = $(shell grep -rlE --include='*_test.go' --exclude-dir=scenario '^//go:build .*(lab|torture)' .)
+LAB_FILES = $(shell grep -rlE --include='*_test.go' --exclude-dir=scenario '^//go:build (.*lab|torture)' .)
 torture-1: tools lab-tools chromium
 	$(QUICK_TESTS)
 	@RQ_TORTURE=1 $(SCRIPT_TESTS)
 	@RQ_TORTURE=1 $(TEST) -tags $(ALL_TAGS) -p 1 -timeout 1h -run '$(call tests_in,$(LAB_FILES))' $(sort $(dir $(LAB_FILES)))
 
+torture-2: SLOW_TAGS := slow,torture
 torture-2: tools
 	@$(ENUMERATION_TESTS)
 
@@ -214,4 +222,4 @@ fmt:
 	gofmt -w $$(git ls-files '*.go')
 
 clean:
-	rm -rf bin dist
+	rm -rf bin dist '$(LINKED)'

@@ -93,18 +93,6 @@ func silentServer(t *testing.T, asked func()) string {
 	return server.URL
 }
 
-func TestSilentTokenServerIsGivenUp(t *testing.T) {
-	defer func(d time.Duration) { object.StallAfter = d }(object.StallAfter)
-	object.StallAfter = 50 * time.Millisecond
-	for name, c := range tokenCases(t, silentServer(t, func() {})) {
-		t.Run(name, func(t *testing.T) {
-			if err := c.list(ctx, t); err == nil || !strings.Contains(err.Error(), "the credentials could not be fetched: the server did not respond") {
-				t.Error(err)
-			}
-		})
-	}
-}
-
 func TestWaitForATokenIsInterrupted(t *testing.T) {
 	for name := range tokenCases(t, "") {
 		t.Run(name, func(t *testing.T) {

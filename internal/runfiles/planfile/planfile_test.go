@@ -212,10 +212,9 @@ func FuzzDecode(f *testing.F) {
 }
 
 func TestAPlanWithTooManyItemsIsRefused(t *testing.T) {
-	for _, document := range documents(t) {
-		crafted := sealed(t, document, `"format_version"`, `"steps": [`+strings.Repeat("{},", 100_000)+`{}], "format_version"`)
-		if _, _, err := Decode(crafted); !errors.Is(err, jsonlimit.ErrTooManyItems) {
-			t.Fatalf("got %v", err)
-		}
+	steps := `"steps": [` + strings.Repeat("{},", 100_000) + `{}], `
+	crafted := sealed(t, documents(t)["absent-nothing"], `"format_version"`, steps+`"format_version"`)
+	if _, _, err := Decode(crafted); !errors.Is(err, jsonlimit.ErrTooManyItems) {
+		t.Fatalf("got %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-//go:build torture
+//go:build slow && torture
 
 package simulator_test
 
@@ -74,11 +74,12 @@ func TestStatementCountsGrowLinearly(t *testing.T) {
 	}
 }
 
-// buildWithCounters builds this package's quick tests. Optimising them would take longer than it saves.
+// buildWithCounters builds this package's tests. Optimising them would take longer than it saves.
 func buildWithCounters(t *testing.T) (program string) {
 	program = filepath.Join(t.TempDir(), "counting.test")
 	packages := lists.Map(countedPackages, func(p string) string { return module + p })
-	runProgram(t, "go", "test", "-c", "-o", program, "-vet=off", "-ldflags=-s -w", "-gcflags="+module+"...=-N -l -dwarf=false",
+	runProgram(t, "go", "test", "-c", "-o", program, "-vet=off", "-tags=slow",
+		"-ldflags=-s -w", "-gcflags="+module+"...=-N -l -dwarf=false",
 		"-covermode=count", "-coverpkg="+strings.Join(packages, ","), ".")
 	return program
 }

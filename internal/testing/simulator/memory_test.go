@@ -25,7 +25,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cli.RunIsolatedPlanIfAsked()
-	debug.SetGCPercent(-1) // the live heap is small, so collections would be frequent
+	debug.SetGCPercent(1500) // the live heap is small, so collections would be frequent
 	debug.SetMemoryLimit(768 << 20)
 	logrus.SetOutput(io.Discard)
 	logrus.SetLevel(logrus.PanicLevel)

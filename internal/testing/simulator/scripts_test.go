@@ -31,20 +31,14 @@ func readScripts(t *testing.T, pattern string) (scripts []script) {
 	return scripts
 }
 
-func TestScripts(t *testing.T) {
-	scripts := readScripts(t, *scriptFiles)
-	if len(scripts) == 0 {
-		t.Fatalf("no script matches %s", *scriptFiles)
+func TestScripts(t *testing.T) { forEachScript(t, *scriptFiles, expectPass) }
+
+func expectPass(t *testing.T, s script) {
+	run, err := simulate(t, func(r *simulator.Run) error { return r.Play(s.text) })
+	if err != nil || *printsLog {
+		t.Log(run.Log.String())
 	}
-	for _, s := range scripts {
-		t.Run(s.name, func(t *testing.T) {
-			run, err := simulate(t, func(r *simulator.Run) error { return r.Play(s.text) })
-			if err != nil || *printsLog {
-				t.Log(run.Log.String())
-			}
-			must(t, err)
-		})
-	}
+	must(t, err)
 }
 
 const knownFailures = "testdata/known/*.sim"

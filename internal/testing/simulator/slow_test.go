@@ -9,19 +9,7 @@ import (
 )
 
 // TestSlowScripts runs the scripts for which make test has no time.
-func TestSlowScripts(t *testing.T) {
-	scripts := readScripts(t, "testdata/slow/*.sim")
-	if len(scripts) == 0 {
-		t.Fatal("testdata/slow has no script")
-	}
-	for _, s := range scripts {
-		t.Run(s.name, func(t *testing.T) {
-			if run, err := simulate(t, func(r *simulator.Run) error { return r.Play(s.text) }); err != nil {
-				t.Errorf("%s\n%v", run.Log.String(), err)
-			}
-		})
-	}
-}
+func TestSlowScripts(t *testing.T) { forEachScript(t, "testdata/slow/*.sim", expectPass) }
 
 // A failure that is fixed must leave the list, or it would hide new ones.
 func TestKnownFailuresStillFail(t *testing.T) {
