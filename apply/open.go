@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/backup"
+	"github.com/requeen/requeen/apply/internal/copyof"
 	"github.com/requeen/requeen/apply/internal/locks"
 	"github.com/requeen/requeen/apply/internal/maintenance"
 	"github.com/requeen/requeen/apply/internal/progress"
@@ -65,7 +66,8 @@ func newRunner(p ports.Ports, req Request) *runner {
 
 	for _, addKinds := range []func(step.ImplementationTable){r.backups.RegisterStepKinds, r.recoveries.RegisterStepKinds,
 		r.shapes.RegisterStepKinds, r.restores.RegisterStepKinds, r.schedules.RegisterStepKinds,
-		r.maintenance.RegisterStepKinds, (&wal.Runner{Keeper: p.WALKeeper}).RegisterStepKinds} {
+		r.maintenance.RegisterStepKinds, (&wal.Runner{Keeper: p.WALKeeper}).RegisterStepKinds,
+		(&copyof.Runner{Hosts: p.CopyHosts}).RegisterStepKinds} {
 		addKinds(r.kinds)
 	}
 	return r

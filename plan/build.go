@@ -180,7 +180,7 @@ func (p *planner) phasesOf(kind planKind) []phase {
 		return []phase{p.refuseWrongClusterOrBackupTime, p.refuseDuringMove, p.backups.PruneOnly}
 	case creation:
 		return []phase{p.refuseWrongClusterOrBackupTime, p.reportUnidentifiedNodes, p.shape.ReportObstaclesToCreation, p.stopIfGoalsUnmet, p.findDueBackups, p.backups.ReportBlockedBackups, p.stopIfGoalsUnmet,
-			p.shape.PlanSwarmCreation, p.schedules.AnnounceFirstBackupsAndSchedules}
+			p.shape.PlanSwarmCreation, p.planSealsOfNewSwarm, p.schedules.AnnounceFirstBackupsAndSchedules}
 	case filesRestore:
 		return append(p.opening(), p.planFilesRestore, p.reportForks, p.reportStateRecordProblem)
 	case partsRestore:
@@ -202,6 +202,7 @@ func (p *planner) opening() []phase {
 		p.findDueBackups,
 		p.refusePartialRecovery,
 		p.backups.ReportBlockedBackups,
+		p.planSeals,
 		p.backups.ResumeServices,
 		p.backups.FinishInterruptedRuns,
 	}

@@ -13,3 +13,25 @@ type CopyRequest = copyof.Request
 func ResolveCopyRequest(cfg *schema.Config, st *state.State, r CopyRequest) CopyRequest {
 	return copyof.Resolve(cfg, st, r)
 }
+
+// SealProblem is a reason why the containers of a copy may reach more than its block allows.
+type SealProblem = copyof.SealProblem
+
+// SealProblems judges the seals of a copy in an observation that has tested them.
+func SealProblems(cfg *schema.Config, st *state.State) []SealProblem {
+	return copyof.SealProblems(cfg.Cluster.CopyOf, st)
+}
+
+// CopiedData describes the data of a copy whose swarm answers.
+type CopiedData struct {
+	// BackupByApplication has the IDs of the backups that were last restored, where they are recorded.
+	BackupByApplication map[string]string
+	// Masked and Unmasked are the sorted names of the running database servers.
+	Masked, Unmasked []string
+}
+
+// DescribeCopiedData returns where the data of a copy are from, and which are masked. st must have a swarm.
+func DescribeCopiedData(cfg *schema.Config, st *state.State) CopiedData {
+	masked, unmasked := copyof.RunningDatabases(cfg.Cluster.CopyOf, st)
+	return CopiedData{BackupByApplication: copyof.DataOrigins(st), Masked: masked, Unmasked: unmasked}
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/copyof"
 	"github.com/requeen/requeen/plan/internal/simulation"
 )
 
@@ -55,8 +56,17 @@ func (p *planner) reportStateRecordProblem() {
 
 // reportRecreatedSwarm leaves out a copy, whose swarm is always newer than the backup that it began with.
 func (p *planner) reportRecreatedSwarm() {
-	if !p.In.Config.IsCopy() {
+	if p.In.Config.Capabilities().OwnsHistory {
 		p.recovery.ReportRecreatedSwarm()
+	}
+}
+
+func (p *planner) planSeals() { copyof.PlanSeals(p.Draft) }
+
+// planSealsOfNewSwarm follows the creation of a swarm, which has no services yet.
+func (p *planner) planSealsOfNewSwarm() {
+	if p.Plan.Creates() {
+		p.planSeals()
 	}
 }
 

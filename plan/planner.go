@@ -64,7 +64,7 @@ func (p *planner) resetSubplanners() {
 	p.recovery = recovery.NewPlanner(p.Draft, p.finder, p.hosts, p.restores)
 	p.backups = backup.NewPlanner(p.Draft, p.finder, p.hosts, p.recovery)
 	p.restores.Data.AddStopAndUndoSteps = p.backups.AddStopAndUndoSteps
-	if p.In.Config.IsCopy() { // It makes no backups.
+	if !p.In.Config.Capabilities().StoresBackups {
 		p.restores.Data.AddStopAndUndoSteps = func(_ data.Restore, addStopSteps func()) { addStopSteps() }
 	}
 	p.shape = shape.NewPlanner(p.Draft, p.hosts, p.restores, p.restraints)

@@ -9,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // CopyOf is the copy_of block. It makes the cluster a copy, which is restored from the backups of another cluster, the
@@ -24,7 +25,16 @@ type CopyOf struct {
 	Secrets map[string]Secret `json:",omitempty"`
 	// Environment maps a service's name to the variables that are set in it. Their values may be unknown too.
 	Environment map[string]map[string]Secret `json:",omitempty"`
-	Range       diag.Range
+	// PublicColumns maps a key of SQL to the columns that may keep a value which its script removes elsewhere.
+	PublicColumns map[string][]string `json:",omitempty"`
+	// AllowOutgoing has the sorted destinations that containers may connect to, as package egress writes them. If it
+	// has egress.Everything, it has nothing else.
+	AllowOutgoing []string `json:",omitempty"`
+	// AllowBypass has the IDs of the services and containers that may run although they can bypass the seal.
+	AllowBypass []string `json:",omitempty"`
+	// Exclude has values of -exclude for every restore.
+	Exclude []string `json:",omitempty"`
+	Range   diag.Range
 }
 
 // IsCopy reports whether the cluster is a copy of another one.
@@ -66,6 +76,19 @@ var copyOfSpec = &blockSpec{
 		{name: "environment", typ: "map of maps of strings", secret: true,
 			doc:    "Environment variables to set in services, such as `{ shop_web = { SMTP_HOST = \"mailpit\" } }`.",
 			misuse: []string{"an invalid name of a service or a variable"}},
+		{name: "public_columns", typ: "map of lists of strings",
+			doc: "Columns that may keep a value which a script removes elsewhere, such as " +
+				"`{ \"database.shop_db\" = [\"products.name\"] }`.",
+			misuse: []string{"a database without a script", "a column without its table"}},
+		{name: "allow_outgoing", typ: "list of strings", def: "nothing",
+			doc:    "What the containers may connect to, such as `10.0.0.25:587`, `10.1.0.0/16`, `*:53`, or `*` for everything.",
+			misuse: []string{"a host name", "an invalid network or port"}},
+		{name: "allow_bypass", typ: "list of strings",
+			doc:    "Workloads that may run although they can bypass the seal, such as `service.traefik`.",
+			misuse: []string{"a name that does not begin with `service.` or `container.`", "a pattern"}},
+		{name: "exclude", typ: "list of strings",
+			doc:    "Parts that every restore leaves out, as in `-exclude`, such as `service.traefik`.",
+			misuse: []string{"a name without its kind"}},
 	},
 }
 
@@ -78,11 +101,14 @@ func (l *loader) readCopyOf(cluster *content) *CopyOf {
 	if id := cluster.attrs["id"]; id != nil {
 		l.err(id.NameRange, "A copy has no fixed swarm ID", "requeen creates a new swarm for the copy.", "Remove id.")
 	}
-	return &CopyOf{
+	copyOf := &CopyOf{
 		Cluster: l.readOriginalName(c, cluster.name), Repository: l.readOriginalRepository(c),
 		Applications: l.readCopiedApplications(c), SQL: l.readCopySQL(c), Secrets: l.readCopySecrets(c),
-		Environment: l.readCopyEnvironment(c), Range: toRange(c.def),
+		Environment: l.readCopyEnvironment(c), AllowOutgoing: l.readAllowOutgoing(c),
+		AllowBypass: l.readAllowBypass(c), Exclude: l.readCopyExclude(c), Range: toRange(c.def),
 	}
+	copyOf.PublicColumns = l.readPublicColumns(c, copyOf.SQL)
+	return copyOf
 }
 
 func (l *loader) readOriginalName(c *content, own string) string {
@@ -261,7 +287,17 @@ func (w *sourceWriter) copyOf(c *CopyOf) *sourceWriter {
 	in.text("cluster", c.Cluster)
 	in.text("repository", c.Repository)
 	in.texts("applications", c.Applications)
-	var scripts []string
+	in.texts("allow_outgoing", c.AllowOutgoing)
+	in.texts("allow_bypass", c.AllowBypass)
+	in.texts("exclude", c.Exclude)
+	var scripts, public []string
+	for _, name := range keysOf(c.PublicColumns) {
+		columns := strings.Join(lists.Map(c.PublicColumns[name], in.quote), ", ")
+		public = append(public, in.quote(databasePrefix+name)+" = ["+columns+"]")
+	}
+	if len(public) > 0 {
+		in.line("public_columns", "{\n"+strings.Join(public, "\n")+"\n}")
+	}
 	for _, name := range keysOf(c.SQL) {
 		scripts = append(scripts, in.quote(databasePrefix+name)+" = "+in.quote(c.SQL[name]))
 	}

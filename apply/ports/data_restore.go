@@ -78,10 +78,14 @@ type DataRestore struct {
 	Routes []string
 }
 
-// Script is the run of a copy's script in one restored database. The configuration has its text.
+// Script is the preparation of one restored database for a copy. The database is always disconnected from the
+// original's systems.
 type Script struct {
 	Server RestoredServer
-	Began  func()
+	// Masks is set if the configuration's script runs too.
+	Masks bool
+	Ended func(database.PreparedCopy)
+	Began func()
 }
 
 // StartingError is the failure of a command in a container whose server may still be starting.

@@ -19,6 +19,7 @@ type Ports struct {
 	Shaper       Shaper
 	Maintainer   Maintainer
 	WALKeeper    WALKeeper
+	CopyHosts    CopyHosts
 	Scheduler    Scheduler
 	Objects      Objects
 	Data         Data

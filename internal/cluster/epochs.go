@@ -16,7 +16,7 @@ func (rec *Recoveries) Lineage() lineage.Lineage {
 
 func (rec *Recoveries) lineageWithTrials() lineage.Lineage {
 	l := lineage.Lineage{}
-	if !rec.Declared.IsCopy() { // The epochs in a copy's backups are those of its original.
+	if rec.Declared.Capabilities().OwnsHistory { // The epochs in a copy's backups are those of its original.
 		l = lineage.New(LineageInput(rec.Declared, rec.membership.Identity.ID, rec.history.ObservedRepositories(), time.Time{}))
 	}
 	for _, n := range rec.membership.Nodes {
@@ -161,7 +161,7 @@ func (rec *Recoveries) wasSwarmCreatedAfter(backups []lineage.Candidate) bool {
 // backupsOfLaterEpochs returns the backups whose epochs descend from that of the running swarm or have replaced it,
 // except those of trials. A copy has none, because the epochs in its backups are those of its original.
 func (rec *Recoveries) backupsOfLaterEpochs() (list []lineage.Candidate) {
-	if rec.Observed.Swarm == nil || rec.Declared.IsCopy() {
+	if rec.Observed.Swarm == nil || !rec.Declared.Capabilities().OwnsHistory {
 		return nil
 	}
 	l, live := rec.lineageWithTrials(), rec.Observed.Swarm.Epoch

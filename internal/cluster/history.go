@@ -107,7 +107,7 @@ func (bh *BackupHistory) LatestSelector(repositories []*state.Repository, now ti
 	isBefore := func(b *state.Backup) bool {
 		return b.Problem == nil && b.Kind == state.KindRegular && live.CreatedAt.After(b.TakenAt.Add(MaxSkew))
 	}
-	hasMadeBackups := live != nil && live.ID == bh.swarmID && !bh.Declared.IsCopy()
+	hasMadeBackups := live != nil && live.ID == bh.swarmID && bh.Declared.Capabilities().OwnsHistory
 	if !hasMadeBackups || bh.HasManifestOfSwarm(isBefore) {
 		live = nil
 	}

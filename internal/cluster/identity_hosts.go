@@ -12,7 +12,7 @@ import (
 // has it too, if a copy is declared, and if it is not known where the identity is.
 func NodesWithOnlyIdentity(cfg *schema.Config, st *state.State, repository string) []string {
 	declared, seen := cfg.Repository(repository), st.Repository(repository)
-	if declared == nil || seen == nil || declared.IdentityHasCopy || cfg.IsCopy() {
+	if declared == nil || seen == nil || declared.IdentityHasCopy || !cfg.Capabilities().StoresBackups {
 		return nil
 	}
 	return seen.IdentityOnlyOn

@@ -24,7 +24,7 @@ func (ms *Membership) Successor(name, nodeID string) *Node {
 			return ms.Nodes[at]
 		}
 	}
-	if ms.Node(name) == nil && name != "" && ms.Declared.IsCopy() { // The original may have gained nodes.
+	if ms.Node(name) == nil && name != "" && !ms.Declared.Capabilities().OwnsHistory { // The original may have gained nodes.
 		return lists.Find(ms.Nodes, func(n *Node) bool { return n.Declared.Role == schema.RoleManager })
 	}
 	return ms.Node(name)

@@ -27,7 +27,7 @@ func (rec *Recoveries) ranOnOtherHosts(l lineage.Lineage, epoch string) bool {
 // NewerBackupByClonedSwarm returns the newest backup that a copy of the swarm on other hosts has made since the swarm's
 // own last one, or nil.
 func (c *Cluster) NewerBackupByClonedSwarm() (newest *state.Backup) {
-	if !c.Quorum.IsSwarmUsable() || c.Declared.IsCopy() {
+	if !c.Quorum.IsSwarmUsable() || !c.Declared.Capabilities().OwnsHistory {
 		return nil
 	}
 	l, live := c.Recoveries.lineageWithTrials(), c.Observed.Swarm.Epoch

@@ -107,6 +107,8 @@ type Host struct {
 	// LacksZones are time zones of the schedules that are declared on the host, and that it
 	// does not know.
 	LacksZones []string `json:"lacks_zones,omitempty"`
+	// Seal is nil unless the host is of a copy, and has told it.
+	Seal *Seal `json:"seal,omitempty"`
 	// Account is kept where the managers' accounts name more than one leader.
 	Account *Account `json:"account,omitempty"`
 }

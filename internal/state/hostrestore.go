@@ -67,3 +67,13 @@ func (h *Host) LastRestoreOf(source string) (newest string) {
 func (r *HostRestore) HasBegunSwap() bool {
 	return r != nil && (r.Phase == RestoreSwapping || r.Phase == RestoreDone)
 }
+
+// ReplacedData returns the former data that a cluster's restores have set aside on the host, and no longer need.
+func (h Host) ReplacedData(cluster string) (asides []SetAside) {
+	for _, a := range h.SetAsides {
+		if isOfCluster := a.DataOf != "" && a.Cluster == cluster; isOfCluster && !a.Unfinished && !a.IsLeftBehind {
+			asides = append(asides, a)
+		}
+	}
+	return asides
+}

@@ -47,6 +47,8 @@ type Applied struct {
 	DroppedSteps []int `json:"dropped_steps,omitempty"`
 	// CopiedWith identifies the scripts and replacements with which a copy has restored each application, by its name.
 	CopiedWith map[string]string `json:"copied_with,omitempty"`
+	// CopiedFrom has the ID of the backup from which a copy has last restored each application, by its name.
+	CopiedFrom map[string]string `json:"copied_from,omitempty"`
 }
 
 // IsUnusable reports whether the record is unreadable or from a newer release. Overwriting such a record needs an

@@ -88,6 +88,8 @@ type Parts struct {
 	HeldAttachments, LiveAttachments []Attachment
 	// ContainerChanges are the settings in which the containers of a rollback differ from the backup, by their IDs.
 	ContainerChanges map[string][]string
+	// Copied is set for the restore of a copy.
+	Copied CopiedWorkloads
 }
 
 // PartsOf finds what was read of a backup; nil where that was not tried.

@@ -12,6 +12,9 @@ import (
 // every hazard of a destructive step, and "step:N" for a destructive step without a hazard. The result is empty if
 // nothing is destructive.
 func CodesNeedingApproval(p *Plan) []string {
+	if p.ReplacesOnlyCopiedData() {
+		return nil
+	}
 	var need []string
 	add := func(s string) {
 		need = lists.AppendIfAbsent(need, s)
@@ -39,3 +42,6 @@ func CodesNeedingApproval(p *Plan) []string {
 	slices.Sort(need)
 	return need
 }
+
+// ReplacesOnlyCopiedData reports whether the plan refreshes a copy, whose data is disposable.
+func (p *Plan) ReplacesOnlyCopiedData() bool { return p.Rollback != nil && p.Rollback.IsDisposable }

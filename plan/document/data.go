@@ -1,6 +1,7 @@
 package document
 
 import (
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/words"
@@ -202,6 +203,9 @@ type DataRestore struct {
 	Replays []Replay `json:"replays,omitempty"`
 	// Scripts names the databases in the source in which a copy runs its script, before the data are moved into place.
 	Scripts []string `json:"scripts,omitempty"`
+	// Disconnects names the PostgreSQL databases in the source that a copy disconnects from the original's systems, before
+	// the data are moved into place. An empty name stands for a server that was stopped during the backup.
+	Disconnects []string `json:"disconnects,omitempty"`
 	// Dump is set for the kind database. The step's node keeps what is set aside.
 	Dump *state.Dump `json:"dump,omitempty"`
 	// Replace sets aside what is in the place. Otherwise data are put only where
@@ -277,3 +281,8 @@ type ObjectBack struct {
 
 // BackupAt is a backup in a repository.
 type BackupAt struct{ Repository, ID string }
+
+// PreparedDatabases names the databases that a copy starts without a network before their data are moved into place.
+func (d *DataRestore) PreparedDatabases() []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(d.Scripts, d.Disconnects))))
+}

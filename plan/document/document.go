@@ -231,6 +231,8 @@ type Step struct {
 	Maintenance *MaintenanceWork `json:"maintenance,omitempty"`
 	// WAL is set for the steps that keep a PostgreSQL database's WAL.
 	WAL *WALWork `json:"wal,omitempty"`
+	// Allowed are the destinations that a seal step lets the containers reach. "*" removes the seal.
+	Allowed []string `json:"allowed,omitempty"`
 	// Command is what a check or install step runs, as it was reviewed with the plan.
 	Command string `json:"command,omitempty"`
 	// Live tells of an archive step, and of the verify step after it, that the engine runs on

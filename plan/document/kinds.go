@@ -81,6 +81,10 @@ const (
 	DropSlot   Kind = "drop-slot"   // the server's replication slot is dropped
 	PruneWAL   Kind = "prune-wal"   // the WAL that is older than keep is deleted from a repository
 
+	// These kinds occur only in the plans of a copy.
+	Seal         Kind = "seal"          // the host's packet filter holds its containers, and a test shows that
+	DeleteFormer Kind = "delete-former" // the data that the copy's restores have set aside on the host is deleted
+
 	// CopyAhead brings copies of a move's data to the new node, beside their places.
 	CopyAhead Kind = "copy-ahead"
 
@@ -122,6 +126,8 @@ const (
 	ForMaintenance Purpose = "maintenance"
 	// ForWAL is the purpose of the steps that make a PostgreSQL server keep its WAL, and that store it.
 	ForWAL Purpose = "wal"
+	// ForCopy is the purpose of the steps that seal the hosts of a copy, and delete their former data.
+	ForCopy Purpose = "copy"
 )
 
 // Effect is the change that a step makes to nodes, services or data. The forecast, the check for a stale plan and the
@@ -281,6 +287,9 @@ var kinds = map[Kind]kindRow{
 	StoreWAL:   {word: "store the WAL on", effect: NoEffect, site: onHost, purposes: forWAL, unseen: true, unreviewed: true},
 	DropSlot:   {word: "drop a replication slot on", effect: NoEffect, site: onHost, purposes: forWAL, unseen: true},
 	PruneWAL:   {word: "prune the WAL in", effect: NoEffect, purposes: forKeeping, writes: true, unseen: true, unreviewed: true},
+
+	Seal:         {word: "seal", effect: NoEffect, site: onHost, purposes: []Purpose{ForCopy}, unseen: true},
+	DeleteFormer: {word: "delete former data on", effect: NoEffect, site: onHost, purposes: []Purpose{ForCopy}, unseen: true},
 
 	CopyAhead: {word: "copy ahead to", effect: NoEffect, purposes: []Purpose{ForData}, unseen: true},
 	CatchUp:   {word: "catch up on", effect: NoEffect, purposes: forMove, unseen: true},

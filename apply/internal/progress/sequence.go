@@ -197,7 +197,7 @@ func (q *Sequence) MetBy() string {
 	case document.ForRecovery:
 		return "This recovery has already finished, and its swarm answers"
 	case document.ForBackup, document.ForShape, document.ForKeeping, document.ForSchedule, document.ForObjects, document.ForMove,
-		document.ForMaintenance, document.ForWAL:
+		document.ForMaintenance, document.ForWAL, document.ForCopy:
 	}
 	if q.First().IsForUndo() {
 		return "another run has already replaced the data"

@@ -126,16 +126,6 @@ func (t *task) restoredPrimary(name string) (state.BackupData, state.Database) {
 	return held, lists.Find(held.PostgreSQLPrimaries(), func(db state.Database) bool { return db.Name == name })
 }
 
-// scripts returns the scripts that a copy runs in the step's source.
-func (t *task) scripts() []ports.Script {
-	return lists.Map(t.Step.DataRestore.Scripts, func(name string) ports.Script {
-		return ports.Script{
-			Server: t.restoredServer(t.restoredPrimary(name)),
-			Began:  func() { t.Note(t.Step, "Running the script of %s", name) },
-		}
-	})
-}
-
 // replayAwaitsImage reports whether a step's replay or script may need an image that the plan has yet to load. Such a step
 // can't be staged. For one that replaces data, that is assumed only if the image is known to be its server's.
 func (r *Runner) replayAwaitsImage(s document.Step) bool {

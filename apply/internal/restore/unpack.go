@@ -123,7 +123,7 @@ func (r *Runner) canUnpackAhead(id string, s document.Step) bool {
 	if s.Kind != document.RestoreVolume || s.DataRestore.ID != id || s.DataRestore.Dump != nil {
 		return false
 	}
-	if len(s.Replays())+len(s.DataRestore.Scripts) > 0 { // these need the server's image, which an earlier step may load
+	if len(s.Replays())+len(s.DataRestore.PreparedDatabases()) > 0 { // these need the server's image, which an earlier step may load
 		return false
 	}
 	isSkipped := r.Journal.Done(s.ID) || r.Progress.ByStep[s.ID].Met || r.Progress.LeftBehind(s) || r.IsUnreachable(s.Node)

@@ -266,6 +266,7 @@ const (
 	CopyReachesOut = "RQ551"
 	ScriptFailed   = "RQ552"
 	CopyFollows    = "RQ553"
+	CopyNotSealed  = "RQ554"
 
 	KeyNotDelivered    = "RQ414"
 	RepositoryEmptied  = "RQ420"
@@ -1125,16 +1126,20 @@ var codes = []Code{
 		"A cluster with a copy_of block restores whole applications into a swarm of its own. It refuses a plan in which " +
 			"a script or a replacement would have no effect, or that could change the original.",
 		"Follow the message, and plan again."},
-	{CopyReachesOut, Hazard, "A copy can reach what its original reaches",
-		"The copy's services get the original's secrets, configs and environment variables, and requeen does not limit " +
-			"their network. They may send mail, charge customers, or write to the original's external databases.",
-		"Replace credentials with secrets and environment in the copy_of block, or block the copy's outgoing traffic."},
+	{CopyReachesOut, Hazard, "A copy gets the secrets of its original",
+		"The copy's services get the original's secrets, configs and environment variables. They can use them on " +
+			"whatever the copy_of block lets them reach.",
+		"Replace credentials with secrets and environment in the copy_of block."},
+	{CopyNotSealed, Refusal, "A copy is not sealed",
+		"A host's packet filter is missing or has failed its test, or a workload can bypass it. Its containers may " +
+			"then act as the original, so nothing is started.",
+		"Follow the message, and run requeen apply."},
 	{CopyFollows, Notice, "A second plan restores the applications of a copy",
 		"The first plan of a copy only creates its swarm. The applications can be planned once that swarm exists.",
 		"requeen apply shows that plan next, and asks again."},
 	{ScriptFailed, Refusal, "The script of a copy has failed",
 		"A script in the copy_of block runs in the restored files of its database, before those are moved into place. " +
-			"If it fails, the files are removed, and the run starts no service.",
+			"If it fails, or if a value that it has removed is found elsewhere, the files are removed, and no service starts.",
 		"Fix the script, and repeat the command."},
 	{WALNotReplayed, Refusal, "The WAL of a database could not be replayed",
 		"The replay has failed, or has ended before its target. It works on a copy, so the current data is unchanged.",

@@ -65,7 +65,7 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 	}
 	s.ScreenOf(s.Out).SpecDiff(ids[0], ids[1], list)
 	s.ScreenOf(s.Out).DiffNotChecked(unchecked)
-	if ids[1] == live && !s.Config().IsCopy() && slices.ContainsFunc(list, func(o specdiff.Object) bool {
+	if ids[1] == live && s.Config().Capabilities().RestoresParts && slices.ContainsFunc(list, func(o specdiff.Object) bool {
 		return o.Change == specdiff.Removed && (slices.Contains(plan.ObjectKinds, o.Kind) || slices.Contains(planning.DataKinds, o.Kind))
 	}) {
 		screen := s.ScreenOf(s.Out)

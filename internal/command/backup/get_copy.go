@@ -104,7 +104,8 @@ func repositoryOfCopy(opts GetOptions, b state.Backup, declared *schema.Reposito
 func notesOnCopy(opts GetOptions, b state.Backup) []string {
 	notes := []string{fmt.Sprintf("Cluster %s is a copy of %s, and writes nothing to the repository.", opts.As, b.Cluster),
 		fmt.Sprintf("It gets the real data and secrets of %s. To mask or replace them, edit copy_of first.",
-			cmp.Or(words.List(opts.Applications), "all applications"))}
+			cmp.Or(words.List(opts.Applications), "all applications")),
+		"Its containers can reach only each other, unless allow_outgoing names more."}
 	if unlockKeyOfCopy(b).Set() {
 		notes = append(notes, fmt.Sprintf("The backups need the unlock key of %s. Set %s to it.", b.Cluster, unlockKeyVariable))
 	}

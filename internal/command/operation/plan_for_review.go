@@ -102,7 +102,7 @@ func pinBackupsUntilPlanExpires(
 	if p.BegunUntil().IsZero() || p.AsOf != "" || seen == nil { // no removal changes the past
 		return nil
 	}
-	if ws.Config().IsCopy() { // it writes nothing to the repository
+	if !ws.Config().Capabilities().StoresBackups {
 		return nil
 	}
 	for _, id := range ids {

@@ -35,7 +35,7 @@ func (s *Monitor) buildReportWithSizes(
 	}
 	now := s.Now()
 	known, err = s.planner.Observer.ObserveAndUpdateKnowledge(ctx, known, observe.Options{VolumeHolders: true, Storage: true,
-		SizeTime: unprotectedDataSizeTimeout, Usage: s.OnlyBackupBlockName == "" && sizes.isMeasurementDue(now)})
+		SealTests: true, SizeTime: unprotectedDataSizeTimeout, Usage: s.OnlyBackupBlockName == "" && sizes.isMeasurementDue(now)})
 	if err != nil {
 		return nil, known, err
 	}

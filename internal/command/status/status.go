@@ -44,7 +44,7 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 	if err := s.Open(); err != nil {
 		return err
 	}
-	if opts.ShowHostLossForecast && s.Config().IsCopy() {
+	if opts.ShowHostLossForecast && !s.Config().Capabilities().StoresBackups {
 		return workspace.NotOnCopyError(s.Config(), "-if-lost")
 	}
 	if opts.ShowHostLossForecast {

@@ -35,10 +35,12 @@ const (
 type stagedShop struct {
 	*shop
 	host string
+	outside
 }
 
-// TestCopy makes and refreshes a masked copy of one application, while the original is written to. The original's
-// repository stays as it is. make torture adds a failed script, a killed run, and the recovery of the original.
+// TestCopy makes and refreshes a sealed and masked copy of one application, while the original is written to. The
+// original's repository stays as it is. make torture adds a failed script, a broken seal, a killed run, and the recovery
+// of the original.
 func TestCopy(t *testing.T) {
 	s := newStagedShop(t)
 	stored := s.repositoryDigests()
@@ -46,16 +48,23 @@ func TestCopy(t *testing.T) {
 		s.failedScriptStartsNothing()
 	}
 	s.writesScript(maskScript)
-	s.prints(s.does(onCopy("apply", "-auto-approve", "-approve="+diag.DataReplaced)...), diag.CopyReachesOut, "Replaced: shop_password")
+	s.prints(s.does(onCopy("apply", "-auto-approve")...), "Replaced: shop_password and SMTP_HOST in shop_app",
+		"each other, and nothing else", `the subscription "prices"`, "and found none")
 	first := s.answersMasked()
+	s.isSealed()
 	s.on(s.host, `docker exec $(docker ps -qf name=shop_app) sh -c 'test "$SMTP_HOST" = mailpit'`)
 	s.on(s.host, `docker exec $(docker ps -qf name=shop_db) grep -x 'only for staging' /run/secrets/shop_password`)
+	s.prints(s.does(onCopy("status")...), "The data of shop is from backup", "Masked: shop_db.")
+	s.sealOutlastsAReboot()
+	if torture() {
+		s.brokenSealIsReported()
+	}
 	s.expectRepository(stored)
 
 	s.does("apply", "-auto-approve", "-backup")
 	stored, backedUp := s.repositoryDigests(), s.rowsOn(s.worker, "true")
 	s.does(onCopy("plan", "-detailed-exitcode")...)
-	refresh := onCopy("apply", "-auto-approve", "-approve="+diag.DataReplaced, "-restore=latest")
+	refresh := onCopy("apply", "-auto-approve", "-restore=latest")
 	if torture() {
 		s.killedDuringScript(refresh...)
 	}
@@ -63,6 +72,10 @@ func TestCopy(t *testing.T) {
 	if refreshed := s.answersMasked(); refreshed <= first {
 		t.Errorf("the copy had %d rows, and has %d after its refresh", first, refreshed)
 	}
+	if former := s.on(s.host, "find /var/lib/docker/volumes /etc /srv -maxdepth 3 -name '*.requeen-*'"); former != "" {
+		t.Errorf("the refresh has left:\n%s", former)
+	}
+	s.allows()
 	s.expectRepository(stored)
 	if torture() {
 		s.originalRecovers(backedUp)
@@ -73,6 +86,10 @@ func (s *stagedShop) failedScriptStartsNothing() {
 	s.t.Helper()
 	s.writesScript("update no_such_table set customer = '';")
 	s.prints(s.refuses([]string{diag.ScriptFailed, "no_such_table"}, onCopy("apply", "-auto-approve")...), diag.CopyFollows)
+	s.writesScript("create table former as select customer from orders; update orders set customer = 'masked';")
+	if r := s.refuses([]string{diag.ScriptFailed, "former.customer", "public_columns"}, onCopy("apply", "-auto-approve")...); hasText(r.both(), realCustomer) {
+		s.t.Error("the error shows a value")
+	}
 	s.holdsNothingOfOriginal()
 	if services := s.on(s.host, "docker service ls -q"); services != "" {
 		s.t.Fatalf("services were created after the script had failed: %s", services)
@@ -90,6 +107,7 @@ func newStagedShop(t *testing.T) *stagedShop {
 	insert := "insert into orders select max(id) + 1, '" + realCustomer + "' from orders"
 	s.on(s.worker, "docker exec -d $(docker ps -qf name=shop_db) sh -c "+
 		singleQuoted("while psql -qc "+singleQuoted(insert)+"; do sleep 0.5; done"))
+	s.startsOutside()
 	s.initialisesForMove()
 	s.does("apply", "-auto-approve")
 
@@ -104,10 +122,15 @@ func (s *stagedShop) writesCopyConfig(address string) {
 	s.t.Helper()
 	s.does("backup", "get", "-config", "-as", "staging", "-only=application.shop", "-out", "staging",
 		"-host", "m1=ssh://root@"+address)
+	s.editsCopy("copy_of {", copySettings)
+}
+
+func (s *stagedShop) editsCopy(old, replacement string) {
+	s.t.Helper()
 	file := filepath.Join(s.dir, "staging/staging.rq.hcl")
 	text, err := os.ReadFile(file)
 	must(s.t, err)
-	must(s.t, os.WriteFile(file, []byte(strings.Replace(string(text), "copy_of {", copySettings, 1)), 0o600))
+	must(s.t, os.WriteFile(file, []byte(strings.Replace(string(text), old, replacement, 1)), 0o600))
 }
 
 // killedDuringScript starts a command, and kills it once it has begun to run a script.

@@ -18,7 +18,7 @@ func requiredApprovals(p *document.Plan) (approvals []string) {
 		}
 	}
 	for _, s := range p.Steps {
-		if s.Risk == document.Destructive && len(stepHazardCodes(p, s.ID)) == 0 {
+		if s.Risk == document.Destructive && len(stepHazardCodes(p, s.ID)) == 0 && !p.ReplacesOnlyCopiedData() {
 			approvals = append(approvals, fmt.Sprint("step:", s.ID))
 		}
 	}
@@ -28,6 +28,9 @@ func requiredApprovals(p *document.Plan) (approvals []string) {
 // hazardNeedsApproval reports whether a hazard must be approved before the plan runs, because the hazard or its step is
 // destructive.
 func hazardNeedsApproval(p *document.Plan, h document.Hazard) bool {
+	if p.ReplacesOnlyCopiedData() {
+		return false
+	}
 	if row, _ := diag.Lookup(h.Code); row.Class == diag.Destructive {
 		return true
 	}

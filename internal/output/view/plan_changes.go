@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/egress"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
@@ -88,6 +89,8 @@ func stepChanges(step document.Step) (diff layout.Diff) {
 		add(layout.Add, "replication slot of "+step.WAL.Database, "on "+step.Node)
 	case step.Kind == document.DropSlot && step.WAL != nil:
 		add(layout.Remove, "replication slot of "+step.WAL.Database, "on "+step.Node)
+	case step.Kind == document.Seal:
+		add(layout.Update, "seal of "+step.Node, "its containers may connect to "+egress.Describe(step.Allowed))
 	case step.Kind == document.PruneWAL && step.WAL != nil:
 		add(layout.Remove, "expired WAL of "+step.WAL.Database, fmt.Sprintf("in repository %q", step.Repository))
 	case step.Settings != nil:

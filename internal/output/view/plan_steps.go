@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/egress"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
@@ -251,6 +252,7 @@ var actionTextByStepKind = map[document.Kind]string{
 	document.TakeSchedule:     "remove the timer, the binary and the keys",
 	document.Authorize:        "set up the schedule's ssh key",
 	document.Revoke:           "remove the schedule's ssh key",
+	document.DeleteFormer:     "delete the data that was set aside",
 }
 
 // shortActionText returns a few words on what a step does, or "" if only the step's reason describes its effects.
@@ -329,6 +331,10 @@ func dataActionText(step document.Step) string {
 		return "start " + namesOrCount(services, "services")
 	case step.Kind == document.ArchiveData:
 		return data.Words(step.Kind)
+	case step.Kind == document.Seal && slices.Contains(step.Allowed, egress.Everything):
+		return "remove the seal"
+	case step.Kind == document.Seal:
+		return "seal its containers, and test that"
 	case len(restore.Scripts) > 0 && len(restore.Replays) > 0:
 		return "restore " + sourceID(step) + ", replay its WAL, and run its script"
 	case len(restore.Scripts) > 0:

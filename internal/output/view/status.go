@@ -17,7 +17,7 @@ import (
 // all adds the details, and lists what is otherwise counted.
 func (s Screen) Status(r *status.Report, all bool) {
 	problems, notes := r.MergedFindings(all)
-	blocks := []layout.Block{statusVerdict(r, problems), statusApplicationTable(r, all)}
+	blocks := []layout.Block{statusVerdict(r, problems), statusOfCopy(r), statusApplicationTable(r, all)}
 	blocks = append(blocks, lists.Map(problems, statusProblem)...)
 	if r.Condition.Name != cluster.Healthy && r.Condition.Name != cluster.Degraded && r.CopyOf == "" {
 		blocks = append(blocks, sentence("To read how a recovery works: requeen explain recovery"))

@@ -105,7 +105,7 @@ func (c *Checker) plannerRefusal(r cmdline.Restore, alternatives cmdline.Advisor
 		return u
 	}
 	data, hasData := c.dataOnlyRequest(r)
-	hasData = hasData && !c.in.Config.IsCopy() // A copy restores only whole applications.
+	hasData = hasData && c.in.Config.Capabilities().RestoresParts
 	if c.ignoresOutages || restoresSwarm(r) {
 		if !hasData || !c.isRefusedWithoutSwarm(data) {
 			return c.unreachableHostRefusal(r, alternatives)

@@ -2,7 +2,10 @@ package status
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
@@ -32,4 +35,50 @@ func (j *judge) checkCopy() {
 		j.find(NeedsHand, "", "", fmt.Sprintf("The copy differs from its copy_of block. An application of %s is missing, "+
 			"or was restored with other scripts or replacements.", j.r.CopyOf), remedy)
 	}
+	if j.in.isCopyWithoutSwarm() {
+		return
+	}
+	for _, problem := range plan.SealProblems(j.in.Config, j.in.State) {
+		severity := NeedsHand
+		if problem.IsUnknown {
+			severity = CannotTell
+		}
+		j.find(severity, diag.CopyNotSealed, problem.Node, problem.Text, problem.Remedy)
+	}
+	if j.in.State.Swarm != nil {
+		j.r.Copy = describeCopy(j.in)
+	}
+}
+
+// CopyStatus describes a cluster with a copy_of block.
+type CopyStatus struct {
+	// Data lists the applications whose last restore is recorded, by name.
+	Data []CopiedApplication `json:"data"`
+	// Masked and Unmasked name the running database servers whose data did and did not go through their current scripts.
+	Masked   []string `json:"masked"`
+	Unmasked []string `json:"unmasked"`
+	// AllowOutgoing and AllowBypass are as declared. A finding reports a host whose seal differs.
+	AllowOutgoing []string `json:"allow_outgoing"`
+	AllowBypass   []string `json:"allow_bypass"`
+}
+
+// CopiedApplication tells where the data of a copy's application are from.
+type CopiedApplication struct {
+	Name    string    `json:"name"`
+	Backup  string    `json:"backup"`   // the ID of the original's backup
+	TakenAt time.Time `json:"taken_at"` // when that backup was made; replayed WAL may be newer
+}
+
+func describeCopy(in Input) *CopyStatus {
+	data, declared := plan.DescribeCopiedData(in.Config, in.State), in.Config.Cluster.CopyOf
+	nonNil := func(list []string) []string { return append([]string{}, list...) }
+	c := &CopyStatus{Data: []CopiedApplication{}, Masked: nonNil(data.Masked), Unmasked: nonNil(data.Unmasked),
+		AllowOutgoing: nonNil(declared.AllowOutgoing), AllowBypass: nonNil(declared.AllowBypass)}
+	for _, name := range slices.Sorted(maps.Keys(data.BackupByApplication)) {
+		id := data.BackupByApplication[name]
+		if at, err := time.Parse(state.IDTime, strings.Split(id, "-")[0]); err == nil {
+			c.Data = append(c.Data, CopiedApplication{Name: name, Backup: id, TakenAt: at})
+		}
+	}
+	return c
 }

@@ -66,7 +66,7 @@ func Judge(in Input) (*Report, error) {
 	}
 	j.schedules()
 	j.checkReplicationSlots()
-	if !in.Config.IsCopy() {
+	if in.Config.Capabilities().StoresBackups {
 		j.keys()
 		j.checkIdentityMatchesRecipients()
 	}
@@ -139,7 +139,7 @@ func (j *judge) swarm() {
 	switch {
 	case q.Managers > 0 && q.Managers%2 == 0:
 		j.find(Note, "", "", fmt.Sprintf("The swarm has %d managers. An even number tolerates no more failures than one manager fewer.", q.Managers), "Add or remove one manager.")
-	case q.Managers == 1 && !j.in.Config.IsCopy():
+	case q.Managers == 1 && j.in.Config.Capabilities().StoresBackups:
 		j.find(Note, diag.SingleManager, "", "The swarm has only one manager. If that host dies, only the backups are left.", "Run three managers, each in its own zone.")
 	}
 	s := j.in.State.Swarm

@@ -76,6 +76,7 @@ type Report struct {
 	FormatVersion int               `json:"format_version"`
 	Cluster       string            `json:"cluster"`
 	CopyOf        string            `json:"copy_of,omitempty"` // the name of the original, if the cluster is a copy
+	Copy          *CopyStatus       `json:"copy,omitempty"`    // set for a copy whose swarm answers
 	SwarmID       string            `json:"swarm_id,omitempty"`
 	Epoch         string            `json:"epoch,omitempty"`
 	ObservedAt    time.Time         `json:"observed_at"`

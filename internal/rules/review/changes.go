@@ -55,7 +55,7 @@ func AppliesConfiguration(p *document.Plan) bool {
 }
 
 func changeOf(s document.Step) Change {
-	isDeclared := s.Schedules() || s.Purpose() == document.ForWAL ||
+	isDeclared := s.Schedules() || s.Purpose() == document.ForWAL || s.Kind == document.Seal ||
 		s.Purpose() == document.ForShape && s.Tie == nil && s.Kind != document.Rebalance
 	// Stored approvals have this risk in the ID of every step that removes a label. The plan's impacts show whether a
 	// service is affected.

@@ -128,11 +128,13 @@ func TestACopyOnlyReadsItsOriginal(t *testing.T) {
 				c.Wait(26 * time.Hour)
 				c.onOriginal("backup", "run", "state")
 				c.isQuiet()
-				c.onCopy(0, "apply", "-auto-approve", "-approve="+diag.DataReplaced, "-restore=latest")
+				c.onCopy(0, "apply", "-auto-approve", "-restore=latest")
 				if got, want := c.writesOn(copyHost), c.writesOn("w1"); !slices.Equal(got, want) {
 					c.t.Errorf("after the refresh the copy has %v, and the original %v", got, want)
 				}
-				c.onCopy(0, "host", "cleanup", "-auto-approve", "-without-copy")
+				if files := strings.Join(c.Files(copyHost), "\n"); strings.Contains(files, ".requeen-") {
+					c.t.Errorf("the refresh has left former data:\n%s", files)
+				}
 				c.Remove(c.shopOn(copyHost), c.writesOn(copyHost)...)
 				c.Wait(40 * 24 * time.Hour)
 				c.isQuiet()
@@ -156,11 +158,11 @@ func TestACopyIsRefreshedToATime(t *testing.T) {
 		if c.onCopy(0, "apply", "-auto-approve"); has("write-9000") {
 			c.t.Error("latest has replayed WAL")
 		}
-		c.onCopy(0, "apply", "-auto-approve", "-approve="+diag.DataReplaced, "-restore="+at)
+		c.onCopy(0, "apply", "-auto-approve", "-restore="+at)
 		if !has("write-9000") || has("write-9001") {
 			c.t.Errorf("at %s the copy has %v", at, c.writesOn(copyHost))
 		}
-		if c.onCopy(0, "apply", "-auto-approve", "-approve="+diag.DataReplaced, "-restore=latest+wal"); !has("write-9001") {
+		if c.onCopy(0, "apply", "-auto-approve", "-restore=latest+wal"); !has("write-9001") {
 			c.t.Errorf("with all WAL the copy has %v", c.writesOn(copyHost))
 		}
 	})
@@ -233,7 +235,7 @@ func TestACopyIgnoresWhatHappensToItsOriginal(t *testing.T) {
 	withCopy(t, "configure init", func(c stagingCopy) {
 		c.onCopy(0, "apply", "-auto-approve")
 		c.Wait(time.Hour)
-		c.onOriginal("apply", "-auto-approve", "-approve="+diag.DataReplaced, "-restore=latest", "-only=volume.shop_data")
+		c.onOriginal("apply", "-auto-approve", "-restore=latest", "-only=volume.shop_data")
 		c.isQuiet()
 
 		c.Wait(time.Hour)
@@ -244,7 +246,7 @@ func TestACopyIgnoresWhatHappensToItsOriginal(t *testing.T) {
 		c.Write(c.shopOn("w1"), "write-9000")
 		c.onOriginal("backup", "run", "state")
 		c.isQuiet()
-		c.onCopy(0, "apply", "-auto-approve", "-approve="+diag.DataReplaced, "-restore=latest")
+		c.onCopy(0, "apply", "-auto-approve", "-restore=latest")
 		if got, want := c.writesOn(copyHost), c.writesOn("w1"); len(want) == 0 || !slices.Equal(got, want) {
 			c.t.Errorf("after the refresh the copy has %v, and the original %v", got, want)
 		}
@@ -278,7 +280,7 @@ func TestACopyKnowsItsSettingsAfterADeployment(t *testing.T) {
 
 		setsMode("test")
 		c.hasText(c.onCopy(2, "status"), "differs from its copy_of block")
-		c.onCopy(0, "apply", "-auto-approve", "-approve="+diag.DataReplaced+",RQ138")
+		c.onCopy(0, "apply", "-auto-approve"+",RQ138")
 		c.onCopy(0, "host", "cleanup", "-auto-approve", "-without-copy")
 		c.isQuiet()
 	})
@@ -296,7 +298,7 @@ func TestACopyIsRefreshedFromANewerBackupOfItsApplication(t *testing.T) {
 				c.Wait(time.Hour)
 				c.onOriginal("backup", "wal", "state")
 				c.onOriginal(command...)
-				output := c.onCopy(0, "apply", "-auto-approve", "-approve="+diag.DataReplaced, "-restore=latest", "-only=application.shop")
+				output := c.onCopy(0, "apply", "-auto-approve", "-restore=latest", "-only=application.shop")
 				if got := c.writesOn(copyHost); !slices.Contains(got, "write-9000") || strings.Contains(output, diag.OlderHoldsData) {
 					c.t.Errorf("after the refresh the copy has %v", got)
 				}

@@ -44,6 +44,7 @@ func (w *World) Ports() ports.Ports {
 		Shaper:       w.Shapes,
 		Maintainer:   w.Maintenance,
 		WALKeeper:    w.WAL,
+		CopyHosts:    w.CopyHosts,
 		Scheduler:    w.Schedules,
 		Objects:      w.Restores,
 		Data:         data{Effects: w.Backups, Scaler: w.Scaling},

@@ -1,8 +1,8 @@
 // Package effects makes the changes to hosts, Docker and repositories that a plan's steps ask for. It implements the
 // ports through which package apply runs plans.
 //
-// The subpackages backup, recovery, shape, restore, schedule and wal have the same names as the packages that plan and
-// run their steps. The subpackage drill performs restore drills. All of them share these packages:
+// The subpackages backup, recovery, shape, restore, schedule, wal and copyof have the same names as the packages that
+// plan and run their steps. The subpackage drill performs restore drills. All of them share these packages:
 //
 //   - reach connects to hosts, engines, managers and repositories.
 //   - keyring finds the unlock key.
@@ -20,6 +20,7 @@ import (
 	"github.com/requeen/requeen/internal/world/clusterlock"
 	"github.com/requeen/requeen/internal/world/effects/backup"
 	"github.com/requeen/requeen/internal/world/effects/contents"
+	"github.com/requeen/requeen/internal/world/effects/copyof"
 	"github.com/requeen/requeen/internal/world/effects/drill"
 	"github.com/requeen/requeen/internal/world/effects/keyring"
 	"github.com/requeen/requeen/internal/world/effects/locks"
@@ -46,6 +47,7 @@ type World struct {
 	Drills      *drill.Effects
 	Maintenance *maintenance.Effects
 	WAL         *wal.Effects
+	CopyHosts   *copyof.Effects
 }
 
 // New makes a World. Nothing is contacted.
@@ -61,6 +63,7 @@ func New(o reach.Options) *World {
 	w.Maintenance = &maintenance.Effects{Reach: r, Record: w.Shapes, Recoveries: w.Recoveries}
 	w.WAL = &wal.Effects{Reach: r}
 	w.Restores = &restore.Effects{Reach: r, Contents: w.Contents, Scaling: w.Scaling, Began: time.Now()}
+	w.CopyHosts = &copyof.Effects{Reach: r, Restores: w.Restores}
 	return w
 }
 

@@ -152,8 +152,12 @@ func (c *Client) volumeHostMountPoint(ctx context.Context, name string) (string,
 }
 
 func (c *Client) importEmptyImage(ctx context.Context, tag string) error {
-	emptyArchive := bytes.NewReader(make([]byte, 1024))
-	source := image.ImportSource{Source: emptyArchive, SourceName: "-"}
+	return c.importImage(ctx, tag, bytes.NewReader(make([]byte, 1024)))
+}
+
+// importImage makes an image from the tar archive of its files.
+func (c *Client) importImage(ctx context.Context, tag string, files io.Reader) error {
+	source := image.ImportSource{Source: files, SourceName: "-"}
 	progress, err := c.api.ImageImport(ctx, source, tag, image.ImportOptions{})
 	if err != nil {
 		return err

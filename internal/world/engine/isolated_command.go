@@ -74,6 +74,9 @@ type IsolatedCommand struct {
 	// FilesArchive has been read.
 	EmptyDirectories func() []string
 	Stdout, Stderr   io.Writer
+
+	// hasNetwork puts the container on the default bridge, where it knows its host as sealTestHost.
+	hasNetwork bool
 }
 
 // IsolatedMount is an existing volume or host directory that an IsolatedCommand can reach at Target.
@@ -93,7 +96,12 @@ func (m IsolatedMount) dockerMount() mount.Mount {
 // RunIsolatedCommand runs a command in a new, isolated container, and returns the command's exit status after all its output has
 // been written. By then the container and its files have been removed.
 func (c *Client) RunIsolatedCommand(ctx context.Context, t IsolatedCommand) (int, error) {
-	status, err := call(ctx, c, "start a database from a backup", func(ctx context.Context) (_ int, err error) {
+	return c.runInNewContainer(ctx, "start a database from a backup", t)
+}
+
+// runInNewContainer is RunIsolatedCommand for any purpose, which its errors name.
+func (c *Client) runInNewContainer(ctx context.Context, purpose string, t IsolatedCommand) (int, error) {
+	status, err := call(ctx, c, purpose, func(ctx context.Context) (_ int, err error) {
 		c.removeUnstartedDrillContainers(ctx)
 		if t.Name != "" {
 			if err := c.removeHolderContainer(ctx, t.Name); err != nil {
@@ -136,6 +144,9 @@ func (c *Client) runIsolatedCommand(ctx context.Context, name string, t Isolated
 		AutoRemove: true, NetworkMode: "none", SecurityOpt: []string{"no-new-privileges"}, OomScoreAdj: 900,
 		Mounts:    append(lists.Map(t.Mounts, IsolatedMount.dockerMount), files),
 		LogConfig: container.LogConfig{Type: "none"},
+	}
+	if t.hasNetwork {
+		host.NetworkMode, host.ExtraHosts = "bridge", []string{sealTestHost + ":host-gateway"}
 	}
 	if len(t.Mounts) > 0 { // The files carry the SELinux labels of their services.
 		host.SecurityOpt = append(host.SecurityOpt, "label=disable")

@@ -37,7 +37,14 @@ type Machine interface {
 	HelperRunner
 	ScheduleInstaller
 	Restarter
+	Sealer
 	CommandRunner
+}
+
+// Sealer manages the packet filter of a copy's host.
+type Sealer interface {
+	InstallSeal(ctx context.Context, g Guard, unit string, allowed []string) error
+	ReadSeal(ctx context.Context, unit string) (state.Seal, error)
 }
 
 // Connection covers the SSH login to a host, and the sockets and ports that are reached through it.

@@ -50,6 +50,8 @@ type Options struct {
 	Links bool
 	// RebootNeeds runs needs-restarting on the hosts whose files don't show whether they need a reboot.
 	RebootNeeds bool
+	// SealTests tries the seals of a copy, which starts a container on each host. Package observation does that.
+	SealTests bool
 	// Usage measures what each repository holds. That lists all its objects, which no plan or scheduled run should do.
 	Usage bool
 	// OpenStore is repository.Options.OpenStore.

@@ -2,6 +2,7 @@ package swarmobjects
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,7 +15,7 @@ import (
 )
 
 // AdaptToCopy changes the objects of a backup into those of a copy with a number of nodes. It replaces secrets and
-// variables, makes all volumes local, and drops what services demand of the original's nodes.
+// variables, makes all volumes and logs local, and drops what services demand of the original's nodes.
 func (o *Objects) AdaptToCopy(copyOf *schema.CopyOf, nodes int) {
 	for i := range o.Secrets {
 		spec := &o.Secrets[i].Spec
@@ -29,7 +30,12 @@ func (o *Objects) AdaptToCopy(copyOf *schema.CopyOf, nodes int) {
 		}
 		spec.Labels[state.CopiedWithLabel] = copyOf.Digest()
 		fitOntoNodes(spec, nodes)
+		if d := spec.TaskTemplate.LogDriver; d != nil && SendsLogs(d.Name) {
+			spec.TaskTemplate.LogDriver = &swarm.Driver{Name: LocalLogDriver}
+		}
 		if c := spec.TaskTemplate.ContainerSpec; c != nil {
+			o.noteFormerVariables(spec.Name, c.Env, copyOf.Environment[spec.Name])
+			SwitchOffArchiving(c.Command, c.Args, c.Env)
 			c.Env = withVariables(c.Env, copyOf.Environment[spec.Name])
 			for _, m := range c.Mounts {
 				if m.VolumeOptions != nil { // A driver may lead to the original's live data.
@@ -72,4 +78,49 @@ func withVariables(environment []string, values map[string]schema.Secret) []stri
 		environment = append(environment, name+"="+values[name].Reveal())
 	}
 	return environment
+}
+
+// LocalLogDriver takes the place of a driver that SendsLogs.
+const LocalLogDriver = "json-file"
+
+// SendsLogs reports whether a log driver may send a container's output elsewhere. Docker does that itself, so no seal
+// stops it.
+func SendsLogs(driver string) bool {
+	return !slices.Contains([]string{"", "none", "local", "json-file", "journald"}, driver)
+}
+
+var archivingSetting = regexp.MustCompile(`(?i)\b(archive[_-]mode=['"]?)(on|always|true|yes|1)\b`)
+
+// SwitchOffArchiving changes the arguments and variables with which a PostgreSQL server would archive its WAL. They
+// override the setting in its data directory.
+func SwitchOffArchiving(settings ...[]string) {
+	for _, list := range settings {
+		for i, text := range list {
+			list[i] = archivingSetting.ReplaceAllString(text, "${1}off")
+		}
+	}
+}
+
+// FormerVariable is a variable that a copy sets in a service, with the original's value, which may be "".
+type FormerVariable struct{ Service, Name, value string }
+
+func (o *Objects) noteFormerVariables(service string, environment []string, values map[string]schema.Secret) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		former := FormerVariable{Service: service, Name: name}
+		for _, entry := range environment {
+			if value, isSet := strings.CutPrefix(entry, name+"="); isSet && value != values[name].Reveal() {
+				former.value = value
+			}
+		}
+		o.FormerVariables = append(o.FormerVariables, former)
+	}
+}
+
+// IsKeptIn reports whether an entry of an environment has the former value. Under another name, or as a part of a
+// longer text, a short value may be there by chance.
+func (v FormerVariable) IsKeptIn(entry string) bool {
+	const shortestDistinctive = 12
+	name, value, _ := strings.Cut(entry, "=")
+	isSame := name == v.Name && value == v.value && value != ""
+	return isSame || len(v.value) >= shortestDistinctive && strings.Contains(value, v.value)
 }

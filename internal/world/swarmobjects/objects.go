@@ -41,6 +41,8 @@ type Objects struct {
 	Finished map[string]bool
 	// Reverted has the names of the services of a backup that have the spec from before their stuck update.
 	Reverted map[string]bool
+	// FormerVariables are those that AdaptToCopy has set.
+	FormerVariables []FormerVariable
 }
 
 // ClusterVolume is a volume that the swarm keeps as an object.

@@ -135,7 +135,7 @@ func (p *DataBackupPlanner) WarnOfDataNotBackedUp() {
 	if !wasAsked || hasEndedEarly {
 		return
 	}
-	if p.In.Restore != "" || p.In.Prune || p.In.Config.IsCopy() {
+	if p.In.Restore != "" || p.In.Prune || !p.In.Config.Capabilities().StoresBackups {
 		return
 	}
 	var names []string

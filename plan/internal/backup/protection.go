@@ -28,7 +28,7 @@ func (p *SettingsComparer) RecordSettingChanges() {
 	in := p.In
 	isLimited := p.IsLimitedByTargetFlag() || in.Prune || in.Restore != "" ||
 		in.Move.Stage != "" || len(in.Schedules)+len(in.Quick) > 0
-	if isLimited || in.Config.IsCopy() || p.Cluster.Membership.Identity.Problem != nil {
+	if isLimited || !in.Config.Capabilities().StoresBackups || p.Cluster.Membership.Identity.Problem != nil {
 		return
 	}
 	var changes []document.ProtectionChange

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/egress"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -42,9 +43,11 @@ func Complete(d *draft.Draft) *cluster.Unmet {
 	}
 	parts := lists.Find(p.Cluster.Observed.Parts, func(o state.Parts) bool { return o.Backup == p.Plan.Rollback.Backup })
 	if u := cmp.Or(p.checkSourcesAreOwn(parts), p.checkMountsAreLocal(parts), p.checkScriptNames(parts),
-		p.checkNoScriptIsSkipped(parts), p.checkReplacements(parts)); u != nil {
+		p.checkNoScriptIsSkipped(parts), p.checkReplacements(parts), p.checkAllNodesAreSealed(),
+		p.checkNothingBypassesSeal(parts), p.checkNoReplicaFollowsOutside(parts)); u != nil {
 		return u
 	}
+	p.discardFormerData()
 	p.warnOfWhatIsReceived(parts)
 	p.rewordDependencies()
 	return nil
@@ -107,21 +110,38 @@ func (p planner) warnOfWhatIsReceived(parts state.Parts) {
 			}
 		}
 	}
-	original := p.copyOf.Cluster
-	text := fmt.Sprintf("The copy's services can reach whatever those of %s reach, such as mail servers, payment "+
-		"providers and WAL archives. They get the environment variables and configs of %[1]s", original)
+	text := fmt.Sprintf("The copy's services may connect to %s. They get the environment variables and configs of %s",
+		egress.Describe(p.copyOf.AllowOutgoing), p.copyOf.Cluster)
 	if kept = lists.SortedUnique(kept); len(kept) > 0 {
 		text += ", and its " + words.Plural(len(kept), "secret ", "secrets ") + words.List(kept)
 	}
 	text += "."
-	if replaced = lists.SortedUnique(replaced); len(replaced) > 0 {
-		text += " Replaced: " + words.List(replaced) + "."
+	variables, keptValues := p.describeVariables(parts)
+	if replaced = append(lists.SortedUnique(replaced), variables...); len(replaced) > 0 {
+		text += " Replaced: " + words.List(replaced) + "." + keptValues
+	}
+	if allowed := p.copyOf.AllowBypass; len(allowed) > 0 && p.copyOf.IsSealed() {
+		text += " Allowed to bypass the seal: " + words.List(allowed) + "."
 	}
 	if unmasked := p.databasesWithoutScript(); len(unmasked) > 0 {
 		text += " No script runs in " + words.List(unmasked) + "."
 	}
 	p.Plan.Hazards = append(p.Plan.Hazards,
 		document.Hazard{Code: diag.CopyReachesOut, Text: text, Remedy: diag.Remedy(diag.CopyReachesOut)})
+}
+
+// describeVariables names the variables that the plan replaces, and returns sentences on who keeps their former values.
+func (p planner) describeVariables(parts state.Parts) (replaced []string, keptValues string) {
+	isRestored := func(id string) bool { return p.restoresWorkload(parts, id) }
+	for _, v := range parts.Copied.Variables {
+		if isRestored("service." + v.Service) {
+			replaced = append(replaced, v.Name+" in "+v.Service)
+		}
+		if keepers := lists.Filter(v.KeptBy, isRestored); len(keepers) > 0 {
+			keptValues += fmt.Sprintf(" The former value of %s in %s stays in %s.", v.Name, v.Service, words.List(keepers))
+		}
+	}
+	return replaced, keptValues
 }
 
 // restores reports whether the plan's rollback includes an object of the backup.

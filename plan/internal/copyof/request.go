@@ -1,6 +1,6 @@
 // Package copyof adapts the ordinary plans to a cluster with a copy_of block. A copy needs two of them: the one that
 // creates a swarm, and the one that rolls applications back to a backup. This package chooses between those, refuses
-// what a copy must not do, and adds the scripts and warnings.
+// what a copy must not do, and adds the seals, scripts and warnings.
 package copyof
 
 import (

@@ -16,23 +16,26 @@ import (
 
 const leaveOutApplication = "Leave its application out of the copy, or remove the script if the copy may have the data unmasked."
 
-// addScripts gives each step that restores a database's files the script of that database. It refuses a step that
-// might bring those rows without the script.
+// addScripts has each step that restores a PostgreSQL database disconnect it, and run its script. It refuses a step
+// that might bring the rows of a database without its script.
 func (p planner) addScripts() *cluster.Unmet {
 	for i := range p.Plan.Steps {
 		s := &p.Plan.Steps[i]
-		if s.Kind != document.RestoreVolume || len(p.copyOf.SQL) == 0 {
+		if s.Kind != document.RestoreVolume {
 			continue
 		}
 		held := p.sourceOf(s.DataRestore)
-		if u := p.checkMaskable(s.DataRestore.Backup, held); u != nil {
+		if u := p.checkMaskable(s.DataRestore.Backup, held); u != nil && len(p.copyOf.SQL) > 0 {
 			return u
 		}
 		for _, db := range held.PostgreSQLPrimaries() {
+			s.DataRestore.Disconnects = append(s.DataRestore.Disconnects, db.Name)
+			s.Reason += " Switches off the WAL archiving, subscriptions and foreign servers of " + db.Words() + "."
 			if p.hasScript(db.Name) {
 				text := "Runs the script of " + db.Name + " without a network, before the data is moved into place."
 				s.DataRestore.Scripts = append(s.DataRestore.Scripts, db.Name)
-				s.Reason += " " + text + " If it fails, that data is removed, and nothing starts."
+				s.Reason += " " + text + " If it fails, or a value that it has removed is found elsewhere, that data is " +
+					"removed, and nothing starts."
 			}
 		}
 	}

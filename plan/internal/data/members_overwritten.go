@@ -16,7 +16,7 @@ import (
 // RefuseMemberThatPeersOverwrite returns a refusal if r replaces the data of a working member of a replicated database,
 // which would then copy the current data from a running peer again.
 func (p *Planner) RefuseMemberThatPeersOverwrite(goal cluster.Goal, r Restore) *cluster.Unmet {
-	if p.In.Config.IsCopy() { // It restores only whole applications.
+	if !p.In.Config.Capabilities().RestoresParts {
 		return nil
 	}
 	replaced := lists.Filter(r.fileSources(), func(d RestoredSource) bool {

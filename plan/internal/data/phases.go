@@ -70,7 +70,7 @@ func (p *Planner) AddRestoreSteps(r Restore) {
 // would otherwise take an application with only some of its services for complete.
 func (p *Planner) needsResumeRecordInSwarm(r Restore) bool {
 	return len(r.serviceNamesToStop())+len(r.dumpSources())+len(r.Containers)+len(r.PartsTakenOverByRestoreID) > 0 ||
-		p.stopsContainers(r) || r.PostponesData() || r.Purpose == PurposeRollback && p.In.Config.IsCopy()
+		p.stopsContainers(r) || r.PostponesData() || r.Purpose == PurposeRollback && !p.In.Config.Capabilities().RestoresParts
 }
 
 func (p *Planner) stopsContainers(r Restore) bool {

@@ -232,7 +232,7 @@ const addConstraintToStackFileMessage = "If a stack deploys it, add the constrai
 // different machine. The hazard names the newest such backup.
 func (p *Planner) warnOfCopyFromOtherMachine(from *lineage.Candidate, held state.BackupData) {
 	id, swarm := held.ID(), p.Cluster.Observed.Swarm
-	mayBeOfTrial := swarm != nil && from.Backup.Epoch != swarm.Epoch && !p.In.Config.IsCopy()
+	mayBeOfTrial := swarm != nil && from.Backup.Epoch != swarm.Epoch && p.In.Config.Capabilities().OwnsHistory
 	other := p.finder.NewestUsable(func(b *state.Backup) bool {
 		isBeforeRecovery := !mayBeOfTrial && b.Epoch != from.Backup.Epoch && b.TakenAt.Before(from.Backup.TakenAt)
 		wasRecovered := isBeforeRecovery && !held.IsSuspect() // A volume that the recovery left out has shrunk.
@@ -258,7 +258,7 @@ func (p *Planner) warnOfCopyFromOtherMachine(from *lineage.Candidate, held state
 		there = "another machine of that name"
 	}
 	instead := cmdline.PlanRestore(other.Backup.ID, id)
-	if p.In.Config.IsCopy() { // It restores only whole applications.
+	if !p.In.Config.Capabilities().RestoresParts {
 		instead = cmdline.PlanRestore(other.Backup.ID)
 	}
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ReadElsewhere,

@@ -49,7 +49,7 @@ func NewFinder(d *draft.Draft) *Finder {
 	p.In.Exclude, _ = p.withDatabaseSources(p.In.Exclude)
 	p.selector.PartialBackupFilter = func(b *state.Backup) bool { return b.HoldsParts(p.requestedPartNamesIn(b)) }
 	// Like a recovery, a copy wants the original's newest state, and has no loss to undo.
-	if p.In.Restore == "latest" && !p.FlagsSelectPart(selection.PartSwarm) && !p.In.Config.IsCopy() {
+	if p.In.Restore == "latest" && !p.FlagsSelectPart(selection.PartSwarm) && p.In.Config.Capabilities().OwnsHistory {
 		p.selector.PostRestoreBackupFilter = p.requestsOnlyRestoredParts
 	}
 	p.resolveTimeToBackupID()

@@ -279,7 +279,7 @@ func (p *Finder) skippedCopiesHazard(group []skippedNewerCopy) document.Hazard {
 // release.
 func (p *Finder) restoreOfNewerCopies(group []skippedNewerCopy) cmdline.Restore {
 	newer := group[0].newer
-	if p.In.Config.IsCopy() { // A copy takes only whole applications.
+	if !p.In.Config.Capabilities().RestoresParts {
 		return newer.RestoreOf(p.In.Only...)
 	}
 	restoresServices := slices.ContainsFunc(p.Plan.Steps, document.Step.BringsObjects)

@@ -48,7 +48,7 @@ func (p *forceNewClusterStrategy) rungForce(list []*cluster.Node) {
 	p.compared(list)
 	p.takeover.evidence(r, log.RaftID)
 	r.Unfenced = p.takeover.unfenced(best, log.Members)
-	if !p.In.NoLock && !p.In.Config.IsCopy() {
+	if !p.In.NoLock && p.In.Config.Capabilities().StoresBackups {
 		r.Repository = p.safetyRepository()
 	}
 	r.Expires = p.Plan.PlannedAt.Add(document.Expiry)

@@ -116,7 +116,7 @@ func (p *clusterReplacement) planCopyOfOldManagerState(n *cluster.Node) {
 		return
 	}
 	if r.Repository == "" {
-		if len(p.Cluster.Declared.Repositories) > 0 && !p.In.Config.IsCopy() {
+		if len(p.Cluster.Declared.Repositories) > 0 && p.In.Config.Capabilities().StoresBackups {
 			p.AddHazard(diag.NoSharedLock, 0, n.Declared.Name,
 				"No repository can be used now, so no safety copy is stored. "+
 					"The only copy of %s's old state is set aside on that host, "+

@@ -28,7 +28,7 @@ func (b *rollback) refuseChangesToSharedParts(r data.Restore) {
 		others := lists.SortedUnique(slices.DeleteFunc(users, b.FlagsSelectApplication))
 		if len(others) > 0 && !state.AnyPatternMatchesID(b.unexpandedOnlySelectors, id) {
 			forAll := "add " + cmdline.Only(id)
-			if b.In.Config.IsCopy() { // It restores only whole applications.
+			if !b.In.Config.Capabilities().RestoresParts {
 				forAll = "select them in the copy_of block, and run: " + cmdline.ApplyRestore(cmdline.Latest).String()
 			}
 			b.refuseRollback(diag.SharedPart, fmt.Sprintf("To leave it as it is, add %s. "+

@@ -35,7 +35,7 @@ func (p *Planner) ReportObstaclesToCreation() {
 		if why := r.WhyNotEmpty(); r.Looked != state.Present {
 			report("", creationRefusal(why+" "+words.Sentence(cluster.ProblemText(r.Problem)),
 				"Check that this machine can read the repository, then plan again."))
-		} else if why != "" && !p.Cluster.Declared.IsCopy() { // A copy only reads its original's backups.
+		} else if why != "" && p.Cluster.Declared.Capabilities().StoresBackups { // A copy only reads its original's backups.
 			report("", creationRefusal(why,
 				"To start from nothing, give the cluster block another name. To recover the swarm, leave out -create."))
 		}

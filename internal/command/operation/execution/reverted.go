@@ -35,7 +35,7 @@ func (a *activeRun) recordRestoredSources(ctx context.Context, seen *state.State
 func (e *Executor) RecordRestoresRecoveryWouldUndo(ctx context.Context, run Run) Run {
 	p, a := run.Plan, run.active
 	restores := p.Rollback != nil || slices.ContainsFunc(p.Steps, document.Step.RestoresData)
-	if !restores || run.Known.Swarm() == nil || e.ws.Config().IsCopy() { // No recovery uses a copy's data.
+	if !restores || run.Known.Swarm() == nil || !e.ws.Config().Capabilities().StoresBackups { // No recovery uses a copy's data.
 		return run
 	}
 	isNotBackedUp := func(part state.RevertedPart) bool {

@@ -85,6 +85,9 @@ func (c *Checker) Check(ctx context.Context, progress execution.Progress, option
 		waitsForSteadyFindings:     !options.HasCommandFailed && !c.interrupts.WasRunInterrupted(),
 	}
 	findings, err := k.run(ctx)
+	if err == nil && k.waitsForSteadyFindings {
+		err = c.checkSeals(ctx)
+	}
 	return Result{
 		Findings: findings, Err: err, Known: k.tracker.Knowledge, AcceptedCurrentCopyDataIDs: k.acceptedCurrentCopyDataIDs,
 	}

@@ -82,7 +82,7 @@ func LockClusterAndRepositories(
 		locks, token = append(locks, clusterLock), clusterLock.Number()
 	}
 	for _, name := range request.Repositories {
-		if ws.Config().IsCopy() { // it never locks the repository of its original
+		if !ws.Config().Capabilities().StoresBackups {
 			break
 		}
 		held, err := locker.Lock(ctx, name, request.RunDescription, token)

@@ -73,6 +73,7 @@ func (o *Observer) Observe(ctx context.Context, options observe.Options) (*state
 	o.VanishedBackupDetector.addVanishedBackups(earlierCensus, st.Repositories)
 	if ws.Config().IsCopy() {
 		placeDataOnLocalDisks(st.Repositories)
+		ws.SharedCachingEffects().CopyHosts.ObserveSeals(ctx, st.Hosts, options.SealTests)
 	}
 	schedulespec.AddScheduleDriftToObservation(ctx, ws, st)
 	return st, err

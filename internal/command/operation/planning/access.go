@@ -48,7 +48,7 @@ func (b *builder) testRepositoryAccessForRecovery(ctx context.Context, st *state
 // findUnwritableRepositories returns why this machine can't write to the repositories that have backups, by their names.
 func (b *builder) findUnwritableRepositories(ctx context.Context, st *state.State) map[string]string {
 	causes := map[string]string{}
-	if onlyReads := b.noLock || b.ws.AsOf != "" || b.ws.Config().IsCopy(); onlyReads {
+	if onlyReads := b.noLock || b.ws.AsOf != "" || !b.ws.Config().Capabilities().StoresBackups; onlyReads {
 		return causes
 	}
 	for _, declared := range b.ws.Config().Repositories {

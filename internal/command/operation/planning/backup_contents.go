@@ -126,7 +126,9 @@ func (b *builder) readBackupAndSwarmObjects(
 	}
 	b.addDependencies(ctx, st, backup, parts)
 	b.addContainerChanges(ctx, backup, parts)
-	return nil
+	complete := previousBackupOfAllApplications(st.Repository(parts.Repository).Backups, backup)
+	parts.Copied, err = reader.CopiedWorkloads(ctx, parts.Repository, backup, complete)
+	return err
 }
 
 // secretsToCompare returns the secrets that a request restores or needs, and those of the backup's database servers.

@@ -108,6 +108,8 @@ func (r Request) resolvedForCopy(cfg *schema.Config, st *state.State) Request {
 	r.CreateSwarm, r.Restore, r.Only = flags.Create, flags.Restore, flags.Only
 	if r.CreateSwarm {
 		r.Exclude = nil
+	} else if r.Restore != "" {
+		r.Exclude = lists.AppendIfAbsent(slices.Clone(r.Exclude), cfg.Cluster.CopyOf.Exclude...)
 	}
 	return r
 }
@@ -205,7 +207,7 @@ func (r Request) targetsBackup() bool {
 // ValidateNamesAndNormalizeTargets returns an error for a node or backup that the configuration does not declare. It
 // rewrites the elements of Targets that are written as Terraform addresses.
 func (r Request) ValidateNamesAndNormalizeTargets(cfg *schema.Config) error {
-	if flag := r.flagThatNeedsOwnBackups(); flag != "" && cfg.IsCopy() {
+	if flag := r.flagThatNeedsOwnBackups(); flag != "" && !cfg.Capabilities().StoresBackups {
 		return workspace.NotOnCopyError(cfg, flag)
 	}
 	if managers := ManagerNames(cfg); r.Onto != "" && !slices.Contains(managers, r.Onto) {

@@ -50,10 +50,10 @@ func (r Recorder) MarkApplyBegunOrFinished(applied *state.Applied, p *document.P
 		applied.ConfigSHA256 = p.ConfigSHA256
 	default:
 		*applied = state.Applied{ConfigSHA256: p.ConfigSHA256, Generation: applied.Generation + 1, At: r.Workspace.Now().UTC(),
-			CopiedWith: applied.CopiedWith}
+			CopiedWith: applied.CopiedWith, CopiedFrom: applied.CopiedFrom}
 	}
 	if copyOf := r.Workspace.Config().Cluster.CopyOf; copyOf != nil && p.Rollback != nil {
-		recordCopiedApplications(applied, p.Rollback.Applications, copyOf.Digest(), isFinished)
+		recordCopiedApplications(applied, p.Rollback, copyOf.Digest(), isFinished)
 	}
 	digest := r.Approvals.PlanFileDigest
 	if digest == "" || review.HasOnlyScheduledBackupSteps(p) {

@@ -5,18 +5,20 @@ import (
 	"maps"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // unfinishedCopy takes the place of a digest while an application may have data from two different copy_of blocks.
 const unfinishedCopy = "unfinished"
 
 // recordCopiedApplications records that a copy has begun or finished restoring applications with the block of a digest.
-func recordCopiedApplications(applied *state.Applied, names []string, digest string, isFinished bool) {
-	for _, name := range names {
+func recordCopiedApplications(applied *state.Applied, restore *document.Rollback, digest string, isFinished bool) {
+	for _, name := range restore.Applications {
 		if isFinished {
-			setCopiedWith(applied, name, digest)
+			applied.CopiedWith = withEntry(applied.CopiedWith, name, digest)
+			applied.CopiedFrom = withEntry(applied.CopiedFrom, name, restore.Backup)
 		} else if applied.CopiedWith[name] != digest {
-			setCopiedWith(applied, name, unfinishedCopy)
+			applied.CopiedWith = withEntry(applied.CopiedWith, name, unfinishedCopy)
 		}
 	}
 }
@@ -28,15 +30,15 @@ func RecordLabelsOfCopy(applied *state.Applied, observed *state.State) {
 	}
 	for _, a := range observed.Swarm.Applications {
 		if a.CopiedWith != "" {
-			setCopiedWith(applied, cmp.Or(a.Stack, a.Name), a.CopiedWith)
+			applied.CopiedWith = withEntry(applied.CopiedWith, cmp.Or(a.Stack, a.Name), a.CopiedWith)
 		}
 	}
 }
 
-// setCopiedWith replaces the map, which the observation and the record's former version may share.
-func setCopiedWith(applied *state.Applied, application, digest string) {
-	digests := map[string]string{}
-	maps.Copy(digests, applied.CopiedWith)
-	digests[application] = digest
-	applied.CopiedWith = digests
+// withEntry returns a new map, because the observation and the record's former version may share the old one.
+func withEntry(entries map[string]string, application, value string) map[string]string {
+	changed := map[string]string{}
+	maps.Copy(changed, entries)
+	changed[application] = value
+	return changed
 }

@@ -94,7 +94,7 @@ func (r *Runner) endAsOfAndMarkRepositories(ctx context.Context, run execution.R
 	if p.Recovery == nil { // RecordRestoresRecoveryWouldUndo needs the present backups
 		known, _ = r.Observer.ObserveAndUpdateKnowledge(ctx, known, observe.Options{})
 	}
-	if !run.HasRecoveredSwarmAndData() || r.Workspace.NoLock || r.Workspace.Config().IsCopy() {
+	if !run.HasRecoveredSwarmAndData() || r.Workspace.NoLock || !r.Workspace.Config().Capabilities().StoresBackups {
 		return known, nil
 	}
 	mark := (*repository.Repository).MarkResticRepositoriesSuspect

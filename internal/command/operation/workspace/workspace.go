@@ -76,7 +76,7 @@ func (w *Workspace) LoadConfigOnce(environ ...string) error {
 	if ds.HasErrors() {
 		return ds
 	}
-	if w.CommandRefusedByCopies != "" && cfg.IsCopy() {
+	if w.CommandRefusedByCopies != "" && !cfg.Capabilities().StoresBackups {
 		return NotOnCopyError(cfg, "requeen "+w.CommandRefusedByCopies)
 	}
 	for i := range cfg.Repositories {

@@ -90,6 +90,9 @@ func (m *machine) createContainer(o *container, mounts []mount.Mount) error {
 
 func (m *machine) startContainer(o *container) {
 	o.started = time.Now()
+	if o.taskID() != "" && (!m.filter.IsIntact || m.filter.isOverridden) {
+		m.filter.unsealedStarts = lists.AppendIfAbsent(m.filter.unsealedStarts, o.labels[serviceLabel])
+	}
 	o.mounted = lists.Map(o.mounts, func(p containertypes.MountPoint) *inode { return m.find(p.Source) })
 	switch {
 	case slices.Contains(o.env, "EXIT=0"):

@@ -106,7 +106,12 @@ func calledFunction(command []string) (function string, args []string) {
 // the same risk as any other.
 func (m *machine) runOnRestoredData(o *container) (stdout, stderr string, status int) {
 	function, args := calledFunction(o.entrypoint)
-	if function != "new_timeline" {
+	switch {
+	case o.testsSeal():
+		return m.sealTestOutput(), "", 0
+	case function == "prepare_copy":
+		return "prepared\n", "", 0
+	case function != "new_timeline":
 		stdout = "owner 999:999\n"
 		for _, p := range lists.Filter(o.mounts, func(p containertypes.MountPoint) bool { return !p.RW }) {
 			stdout += historyLines(m.find(p.Source))

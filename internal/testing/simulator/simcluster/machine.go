@@ -54,6 +54,7 @@ type machine struct {
 	resticPasswords map[string]string
 
 	restarts restarts
+	filter   packetFilter
 }
 
 func (c *Cluster) newMachine(name, address string) *machine {

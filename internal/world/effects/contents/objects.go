@@ -161,3 +161,23 @@ func (reader *Reader) LiveDependencies(ctx context.Context, manager string, host
 	}
 	return applications.InferApplicationDependencies(engine.Workloads(objects, containers)), engine.NetworkAttachments(objects, containers), err
 }
+
+// CopiedWorkloads examines the definitions that a copy gets from a backup. complete is as in HeldDependencies. For a
+// cluster that is no copy it returns nothing.
+func (reader *Reader) CopiedWorkloads(
+	ctx context.Context, repository string, b, complete *state.Backup,
+) (state.CopiedWorkloads, error) {
+	if reader.Reach.CopyOf == nil {
+		return state.CopiedWorkloads{}, nil
+	}
+	objects, err := reader.ObjectsOf(ctx, repository, b.ID)
+	if err != nil {
+		return state.CopiedWorkloads{}, err
+	}
+	containers := map[string]engine.Definition{}
+	if complete != nil && b.IsPartial() {
+		err = reader.addDefinitions(ctx, containers, repository, complete.ID, complete.Containers)
+	}
+	err = errors.Join(err, reader.addDefinitions(ctx, containers, repository, b.ID, b.Containers))
+	return engine.CopiedWorkloads(objects, containers), err
+}

@@ -256,3 +256,13 @@ func NameForRunLog(script string, args []string) string {
 func Quote(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
+
+// Scripts for the seal of a copy.
+var (
+	// SealFilter is the file on a host that loads, checks and removes its packet filter.
+	SealFilter = JoinEmbeddedScripts("seal_filter")
+	// InstallSeal installs and loads SealFilter, or removes it.
+	InstallSeal = GuardPrelude + JoinEmbeddedScripts("seal_install")
+	// ReadSeal prints what the installed filter allows, and whether it is loaded.
+	ReadSeal = JoinEmbeddedScripts("seal_read")
+)

@@ -1,0 +1,16 @@
+-- Reports the columns that have a value which has left the column of its sample. It also chooses up to 100 of these
+-- values for the search within texts, evenly from their columns, and e-mail addresses first.
+set session_replication_role = replica;
+create temporary table sample (database text, label text, value text collate "C");
+create temporary table found (like sample);
+copy sample from program 'cat "$HOME/sample"';
+copy found from program 'cat "$HOME/found"';
+create temporary table removed as table sample except table found;
+copy (select 'removed', count(distinct value) from removed) to program 'cat >>"$HOME/report"';
+copy (select distinct 'survives', database, label from found where value in (select value from removed))
+  to program 'cat >>"$HOME/report"';
+copy (
+  select value from removed
+  order by row_number() over (partition by database, label) * case when value ~ '@' then 1 else 3 end
+  limit 100
+) to program 'cat >"$HOME/removed"';

@@ -1,0 +1,13 @@
+-- Makes a statement for each table and view that notes the columns which have a removed value anywhere in them.
+create temporary table requeen_searched (relation oid);
+create temporary table requeen_hits (id bigint);
+copy requeen_hits to program 'cat >"$HOME/hits"';
+create temporary table requeen_searches as
+select relation, relkind,
+  format('copy (select v.* from (select * from %s %s) r, lateral (values %s) v (id, value) '
+      'where octet_length(v.value) >= 6) to program %L; insert into requeen_searched values (%s)',
+    relation, case relkind when 'v' then 'limit 10000' end, string_agg(format('(%s, %s)', id, text), ', '),
+    '{ grep -Fw -f "$HOME/removed" || [ $? = 1 ] || : >"$HOME/failed"; } | cut -f1 | sort -u >>"$HOME/hits"',
+    relation::oid) as statement
+from requeen_columns
+group by relation, relkind;

@@ -1,0 +1,1 @@
+select statement from requeen_searches where relkind <> 'v' \gexec

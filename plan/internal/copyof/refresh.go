@@ -1,0 +1,65 @@
+package copyof
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/draft"
+)
+
+const deletionTimeout = time.Hour
+
+// discardFormerData ends a restore with the deletion of the data that it and earlier ones have set aside, which may be
+// less masked. It needs no approval unless it replaces data that the copy has not restored.
+func (p planner) discardFormerData() {
+	replacing := lists.Filter(p.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.RestoreVolume && s.Risk == document.Destructive
+	})
+	p.Plan.Rollback.IsDisposable = lists.Count(replacing, p.replacesCopiedData) == len(replacing) && !p.replacesOtherContainer()
+	for i, h := range p.Plan.Hazards {
+		at := slices.IndexFunc(replacing, func(s document.Step) bool { return s.ID == h.Step })
+		if h.Code == diag.DataReplaced && at >= 0 {
+			d := replacing[at].DataRestore
+			p.Plan.Hazards[i].Text = "The current data of " + d.Kind + "." + d.Name + " on " + h.Node + " is replaced, and then deleted."
+			p.Plan.Hazards[i].Remedy = "A copy has no undo. If you need that data, save it first."
+		}
+	}
+	for _, n := range p.Cluster.Membership.Nodes {
+		mayReplace := slices.ContainsFunc(replacing, func(s document.Step) bool { return s.Node == n.Declared.Name })
+		if mayReplace || len(n.Host.ReplacedData(p.Plan.Cluster)) > 0 {
+			p.AddNodeStep(n, document.Step{
+				Kind: document.DeleteFormer, Risk: document.Safe, TimeoutSeconds: draft.Seconds(deletionTimeout),
+				Reason: "Deletes the data that the restores of this copy have set aside on " + n.Declared.Name + ".",
+			})
+		}
+	}
+}
+
+// replacesCopiedData reports whether a step's place was filled by this copy, or is a volume of one of its services.
+func (p planner) replacesCopiedData(s document.Step) bool {
+	d, host := s.DataRestore, p.Cluster.Membership.Node(s.Node).Host
+	wasRestored := slices.ContainsFunc(host.DataRestores, func(r state.HostRestore) bool {
+		return r.Cluster == p.Plan.Cluster && strings.HasSuffix(r.ID, "."+state.SourceKeyOnHost(d.Kind+"."+d.Name))
+	})
+	isVolume := func(m state.DataMount) bool {
+		return m.Type == state.MountVolume && m.Source == d.Volume && m.Device == ""
+	}
+	return wasRestored || slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
+		_, wasCopied := p.Cluster.Observed.Swarm.Record.Applied.CopiedWith[applicationOf(a)]
+		return (wasCopied || a.CopiedWith != "") && slices.ContainsFunc(a.Mounts, isVolume)
+	})
+}
+
+// replacesOtherContainer reports whether the plan replaces a standalone container of an application that the copy has
+// never restored.
+func (p planner) replacesOtherContainer() bool {
+	copied := p.Cluster.Observed.Swarm.Record.Applied.CopiedWith
+	return slices.ContainsFunc(copiedContainers(p.Cluster.Observed), func(c state.BackupContainer) bool {
+		return p.restoresContainer(c) && copied[c.Application] == ""
+	})
+}
