@@ -8,6 +8,7 @@
 //   - runlog writes the debug log that RQ_LOG enables.
 //   - savedtext normalises the encoding and line endings of text files.
 //   - jsonlimit refuses JSON documents whose items would exhaust the memory.
+//   - egress parses the destinations to which the containers of a copy may connect.
 //   - atomicfile writes a file completely or not at all.
 //   - process checks whether another process is running, and measures and limits memory use.
 //   - lists provides slice helpers that the standard library lacks.

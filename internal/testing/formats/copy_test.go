@@ -25,3 +25,16 @@ func TestScriptsOfASavedPlanAreRead(t *testing.T) {
 	step := decode[document.Step](t, readFile(t, testdata, "copy", "step.json"))
 	expectEqual(t, "the scripts", step.DataRestore.Scripts, []string{"shop_db"})
 }
+
+func TestThePlanAndTheRecordOfASealedCopyAreRead(t *testing.T) {
+	stored := decode[struct {
+		Applied state.Applied
+		Plan    document.Plan
+	}](t, readFile(t, testdata, "copy", "sealed.json"))
+	steps := stored.Plan.Steps
+	expectEqual(t, "the backups", stored.Applied.CopiedFrom, map[string]string{"shop": "20270110T031000Z-4042b6"})
+	expectEqual(t, "the kinds", []document.Kind{steps[0].Kind, steps[2].Kind}, []document.Kind{document.Seal, document.DeleteFormer})
+	expectEqual(t, "the destinations", steps[0].Allowed, []string{"10.0.0.25:587"})
+	expectEqual(t, "the databases", steps[1].DataRestore.PreparedDatabases(), []string{"shop_db"})
+	expectEqual(t, "the approvals", len(document.CodesNeedingApproval(&stored.Plan)), 0)
+}

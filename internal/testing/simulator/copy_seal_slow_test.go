@@ -30,7 +30,7 @@ func (c stagingCopy) hasStartedNothingUnsealed() {
 func TestACopyIsSealedBeforeAnythingStarts(t *testing.T) {
 	withCopy(t, "configure init", func(c stagingCopy) {
 		c.OverrideSeal(copyHost, true)
-		c.hasText(c.onCopy(1, "apply", "-auto-approve"), diag.CopyNotSealed, "a test container has reached its host")
+		c.hasText(c.onCopy(1, "apply", "-auto-approve"), diag.CopyNotSealed, "A test container has reached its host")
 		c.onCopy(1, "apply", "-auto-approve")
 		c.OverrideSeal(copyHost, false)
 		c.hasText(c.onCopy(0, "apply", "-auto-approve"), "each other, and nothing else")

@@ -235,7 +235,7 @@ func TestACopyIgnoresWhatHappensToItsOriginal(t *testing.T) {
 	withCopy(t, "configure init", func(c stagingCopy) {
 		c.onCopy(0, "apply", "-auto-approve")
 		c.Wait(time.Hour)
-		c.onOriginal("apply", "-auto-approve", "-restore=latest", "-only=volume.shop_data")
+		c.onOriginal("apply", "-auto-approve", "-approve="+diag.DataReplaced, "-restore=latest", "-only=volume.shop_data")
 		c.isQuiet()
 
 		c.Wait(time.Hour)
@@ -280,7 +280,7 @@ func TestACopyKnowsItsSettingsAfterADeployment(t *testing.T) {
 
 		setsMode("test")
 		c.hasText(c.onCopy(2, "status"), "differs from its copy_of block")
-		c.onCopy(0, "apply", "-auto-approve"+",RQ138")
+		c.onCopy(0, "apply", "-auto-approve")
 		c.onCopy(0, "host", "cleanup", "-auto-approve", "-without-copy")
 		c.isQuiet()
 	})

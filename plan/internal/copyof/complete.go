@@ -110,12 +110,11 @@ func (p planner) warnOfWhatIsReceived(parts state.Parts) {
 			}
 		}
 	}
-	text := fmt.Sprintf("The copy's services may connect to %s. They get the environment variables and configs of %s",
-		egress.Describe(p.copyOf.AllowOutgoing), p.copyOf.Cluster)
+	text := "The copy gets the environment variables and configs of " + p.copyOf.Cluster
 	if kept = lists.SortedUnique(kept); len(kept) > 0 {
 		text += ", and its " + words.Plural(len(kept), "secret ", "secrets ") + words.List(kept)
 	}
-	text += "."
+	text += ". Its containers may connect to " + egress.Describe(p.copyOf.AllowOutgoing) + "."
 	variables, keptValues := p.describeVariables(parts)
 	if replaced = append(lists.SortedUnique(replaced), variables...); len(replaced) > 0 {
 		text += " Replaced: " + words.List(replaced) + "." + keptValues
