@@ -8,7 +8,7 @@ import (
 
 // Seal is the packet filter that keeps the containers on a copy's host from opening connections.
 type Seal struct {
-	IsInstalled bool `json:"is_installed,omitempty"`
+	IsInstalled bool `json:"is_installed,omitempty"` // whether the host has the files of a filter
 	// Allowed are the sorted destinations that the installed filter lets through.
 	Allowed []string `json:"allowed,omitempty"`
 	// IsIntact reports that the kernel has the installed rules, and that Docker's unit loads them at each start.
@@ -19,7 +19,7 @@ type Seal struct {
 
 // SealTest is the result of trying a host's seal.
 type SealTest struct {
-	HasConnected bool `json:"has_connected,omitempty"`
+	HasConnected bool `json:"has_connected,omitempty"` // whether the container has reached the listener
 	// Bypasses are the running workloads that the seal can't hold.
 	Bypasses []Bypass `json:"bypasses,omitempty"`
 	// Failure is why the result is unknown, or "".

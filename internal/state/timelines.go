@@ -97,3 +97,10 @@ func (d BackupData) InstanceMark(directory string) string {
 	}
 	return d.Instances[at].Mark
 }
+
+// PostgreSQLServers is PostgreSQLPrimaries with the running standbys.
+func (d BackupData) PostgreSQLServers() []Database {
+	return append(d.PostgreSQLPrimaries(), lists.Filter(d.Databases, func(db Database) bool {
+		return db.Kind == PostgreSQL && db.Role == database.Secondary && db.Directory != ""
+	})...)
+}

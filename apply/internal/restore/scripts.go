@@ -13,7 +13,7 @@ import (
 // scripts returns what a copy does to the databases in the step's source.
 func (t *task) scripts() (scripts []ports.Script) {
 	for _, planned := range t.Step.DataRestore.PreparedDatabases() {
-		server := t.restoredServer(t.restoredPrimary(planned))
+		server := t.restoredServer(t.restoredDatabase(planned))
 		name, masks := server.Database.Name, slices.Contains(t.Step.DataRestore.Scripts, planned)
 		if name == "" && !masks { // nothing is known to run on these files
 			continue

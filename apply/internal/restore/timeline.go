@@ -72,7 +72,7 @@ func (t *task) serversOnOldTimeline() (servers []ports.RestoredServer) {
 // replays returns the step's replays of stored WAL, each with what is known of its server.
 func (t *task) replays() (replays []ports.Replay) {
 	for _, planned := range t.Step.Replays() {
-		held, db := t.restoredPrimary(planned.Database)
+		held, db := t.restoredDatabase(planned.Database)
 		replays = append(replays, ports.Replay{
 			Replay: planned,
 			Server: t.restoredServer(held, db),
@@ -116,14 +116,14 @@ func (t *task) notePreparedTransactions(server string, all []database.PreparedTr
 	}
 }
 
-// restoredPrimary returns the backup's records of the step's source, and of the named PostgreSQL primary in it.
-func (t *task) restoredPrimary(name string) (state.BackupData, state.Database) {
+// restoredDatabase returns the backup's records of the step's source, and of the named PostgreSQL server in it.
+func (t *task) restoredDatabase(name string) (state.BackupData, state.Database) {
 	source, _ := state.SplitSourceAndRestoreTarget(RestoredSourceID(t.Step))
 	held := t.runner.manifestEntryForSource(t.Step.DataRestore.Backup, source)
 	if d := t.Step.DataRestore; d.Inside != nil {
 		held = t.runner.manifestEntryForSource(d.Backup, d.Inside.OuterID()).Narrowed(d.Name, *d.Inside)
 	}
-	return held, lists.Find(held.PostgreSQLPrimaries(), func(db state.Database) bool { return db.Name == name })
+	return held, lists.Find(held.PostgreSQLServers(), func(db state.Database) bool { return db.Name == name })
 }
 
 // replayAwaitsImage reports whether a step's replay or script may need an image that the plan has yet to load. Such a step

@@ -30,9 +30,14 @@ lists_databases() {
 	return 1
 }
 
-# can_start_alone fails if the server needs files that this container lacks, or would wait for a primary.
-can_start_alone() {
-	! [ -L pg_wal ] && [ -d pg_wal/archive_status ] && [ -z "$(ls pg_tblspc)" ] && ! [ -e standby.signal ] && ! [ -e recovery.conf ]
+# can_start_alone fails if the server needs files that this container lacks.
+can_start_alone() { ! [ -L pg_wal ] && [ -d pg_wal/archive_status ] && [ -z "$(ls pg_tblspc)" ]; }
+
+# check_primary fails if a standby's files name a primary that is none of the copy's services, whose names have no dot.
+check_primary() {
+	connection=$(cat postgresql.conf postgresql.auto.conf recovery.conf 2>/dev/null | grep '^ *primary_conninfo' | tail -n 1)
+	! printf '%s\n' "$connection" | sed 's/tasks[.]//g' | grep -Eq "(host(addr)? *=[ ']*|://([^@/]*@)?)[[:alnum:]_-]+[.]" ||
+		fail "it is a standby whose primary_conninfo names a server outside the copy, so add its service to exclude in the copy_of block"
 }
 
 set_for_good() { printf '\n%s\n' "$1" >>"$data/postgresql.auto.conf" || exit; } # SETTING
@@ -108,7 +113,7 @@ mask() { # FILE
 	export PGHOST="$work" PGPORT=5432 PGUSER PGDATABASE=postgres PGCLIENTENCODING=UTF8
 	export PGOPTIONS='-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off -c client_min_messages=error'
 	[ "$version" -lt 17 ] || PGOPTIONS="$PGOPTIONS -c transaction_timeout=0"
-	for program in psql dd grep cut sort; do needs "$program"; done
+	for program in psql dd grep sed cut sort; do needs "$program"; done
 	read -r PGUSER <"$work/user" || fail "it has no superuser"
 	rm -rf pg_replslot/* # a slot would keep former rows
 	cd "$work" && : >postgresql.conf && : >sample && : >found || exit
@@ -136,7 +141,9 @@ prepare_copy() { # DIRECTORY WORK PROGRAM LIBRARIES FILE PUBLIC-COLUMNS
 	cd "$data" && read -r version <PG_VERSION || exit
 	mkdir "$work" && : >"$work/report" && echo 'local all all trust' >"$work/pg_hba.conf" || exit
 	set_for_good 'archive_mode = off'
-	if can_start_alone; then
+	if [ -z "$5" ] && { [ -e standby.signal ] || [ -e recovery.conf ]; }; then
+		check_primary
+	elif can_start_alone && ! [ -e standby.signal ] && ! [ -e recovery.conf ]; then
 		find_server "$3"
 		export PATH="$bin:$PATH"
 		needs pg_controldata

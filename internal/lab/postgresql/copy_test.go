@@ -84,10 +84,12 @@ func TestMaskingIsProven(t *testing.T) {
 		m.expectNames("with a list of cities", report.Survivors, "postgres/cities.name")
 		_, report = s.prepares("public", withCities, "cities.name")
 		m.expectNames("with public cities", report.Survivors)
+		_, report = s.prepares("source", maskAddresses, "customers.email")
+		m.expectNames("with a public source", report.Survivors, "postgres/audit.old_row")
 
 		s.query(`create database "it's ö"`)
 		m.run("psql", "-X", "-h", s.data()+".socket", "-d", "it's ö", "-c", `create schema "a b"; create table "a b"."%s" as `+
-			`select convert_to('to: real' || n || '@real.example.', 'UTF8') as "v'" from generate_series(1, 500) n`)
+			`select convert_to(E'to:\nreal' || n || '@real.example.', 'UTF8') as "v'" from generate_series(1, 500) n`)
 		_, report = s.prepares("elsewhere", "\\connect postgres\n"+complete)
 		m.expectNames("in another database", report.Survivors, "it's ö/a b.%s.v'")
 	}, 10, 15, 18)
@@ -97,7 +99,7 @@ func TestACopyTakesNoRowsOfItsOriginal(t *testing.T) {
 	forVersions(t, func(m *machine) {
 		s := m.newPrimary("wal_level = logical")
 		s.query("create database subscriber")
-		s.query("create publication everything for all tables")
+		s.query("create publication everything for table rows") // 10.6 can't change its catalogs if all tables are published
 		s.query("select pg_create_logical_replication_slot('shop', 'pgoutput')")
 		inSubscriber := func(on server, statement string) string {
 			return m.run("psql", "-XAtq", "-h", on.data()+".socket", "-d", "subscriber", "-c", statement)
@@ -107,6 +109,14 @@ func TestACopyTakesNoRowsOfItsOriginal(t *testing.T) {
 			create server neighbour foreign data wrapper postgres_fdw options (host 'shop_reports')`)
 		inSubscriber(s, "create subscription shop connection 'dbname=postgres host="+s.data()+".socket' "+
 			"publication everything with (create_slot = false)")
+
+		m.run("pg_basebackup", "-R", "-h", s.data()+".socket", "-D", m.dir+"/standby", "-c", "fast")
+		m.server("standby").prepare("")
+		m.shell("rm -r work; sed -i 's/host=[^ ]*/host=10.0.0.5/' standby/*.conf")
+		start := database.TimelineStart{Directory: m.dir + "/standby", WorkDirectory: m.dir + "/work"}
+		if said, err := m.command(start.PrepareCopyCommand("", nil)...).CombinedOutput(); !strings.Contains(string(said), "outside") {
+			m.t.Errorf("a standby of another host is prepared: %v\n%s", err, said)
+		}
 
 		for name, script := range map[string]string{"plain": "", "masked": "select 1"} {
 			copied, report := s.prepares(name, script)

@@ -54,12 +54,14 @@ func (j *judge) checkCopy() {
 type CopyStatus struct {
 	// Data lists the applications whose last restore is recorded, by name.
 	Data []CopiedApplication `json:"data"`
-	// Masked and Unmasked name the running database servers whose data did and did not go through their current scripts.
-	Masked   []string `json:"masked"`
+	// Masked names the running database servers whose data went through their current scripts.
+	Masked []string `json:"masked"`
+	// Unmasked names all other running database servers.
 	Unmasked []string `json:"unmasked"`
-	// AllowOutgoing and AllowBypass are as declared. A finding reports a host whose seal differs.
+	// AllowOutgoing has the declared destinations. A finding reports a host whose seal differs.
 	AllowOutgoing []string `json:"allow_outgoing"`
-	AllowBypass   []string `json:"allow_bypass"`
+	// AllowBypass has the workloads that may bypass the seal.
+	AllowBypass []string `json:"allow_bypass"`
 }
 
 // CopiedApplication tells where the data of a copy's application are from.

@@ -20,7 +20,9 @@ func (p planner) discardFormerData() {
 	replacing := lists.Filter(p.Plan.Steps, func(s document.Step) bool {
 		return s.Kind == document.RestoreVolume && s.Risk == document.Destructive
 	})
-	p.Plan.Rollback.IsDisposable = lists.Count(replacing, p.replacesCopiedData) == len(replacing) && !p.replacesOtherContainer()
+	followsMovedLink := slices.ContainsFunc(p.Plan.Hazards, func(h document.Hazard) bool { return h.Code == diag.LinkMoved })
+	replacesOtherData := followsMovedLink || lists.Count(replacing, p.replacesCopiedData) < len(replacing)
+	p.Plan.Rollback.IsDisposable = !replacesOtherData && !p.replacesOtherContainer()
 	for i, h := range p.Plan.Hazards {
 		at := slices.IndexFunc(replacing, func(s document.Step) bool { return s.ID == h.Step })
 		if h.Code == diag.DataReplaced && at >= 0 {

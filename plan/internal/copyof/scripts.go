@@ -28,9 +28,13 @@ func (p planner) addScripts() *cluster.Unmet {
 		if u := p.checkMaskable(s.DataRestore.Backup, held); u != nil && len(p.copyOf.SQL) > 0 {
 			return u
 		}
-		for _, db := range held.PostgreSQLPrimaries() {
+		for _, db := range held.PostgreSQLServers() {
 			s.DataRestore.Disconnects = append(s.DataRestore.Disconnects, db.Name)
 			s.Reason += " Switches off the WAL archiving, subscriptions and foreign servers of " + db.Words() + "."
+			if db.Name == "" {
+				s.Notice = "No server ran on its PostgreSQL files. Unless an earlier backup knows one, they stay as they are."
+				s.Reason += " " + s.Notice
+			}
 			if p.hasScript(db.Name) {
 				text := "Runs the script of " + db.Name + " without a network, before the data is moved into place."
 				s.DataRestore.Scripts = append(s.DataRestore.Scripts, db.Name)

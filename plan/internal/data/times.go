@@ -86,7 +86,8 @@ func (p *Planner) applicationsOfRestoredSource(s document.Step, b *state.Backup,
 		return names
 	}
 	for _, f := range p.Plan.Applications {
-		if isServer(f.Name) || held.Dump == nil && slices.Contains(s.DataRestore.Services, f.Name) {
+		mountsSource := slices.Contains(s.DataRestore.Services, f.Name) || slices.Contains(f.Data, held.ID())
+		if isServer(f.Name) || held.Dump == nil && mountsSource {
 			names = lists.AppendIfAbsent(names, f.Application)
 		}
 	}

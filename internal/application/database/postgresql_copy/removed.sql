@@ -2,12 +2,12 @@
 -- values for the search within texts, evenly from their columns, and e-mail addresses first.
 set session_replication_role = replica;
 create temporary table sample (database text, label text, value text collate "C");
-create temporary table found (like sample);
+create temporary table found (like sample, is_public boolean);
 copy sample from program 'cat "$HOME/sample"';
 copy found from program 'cat "$HOME/found"';
-create temporary table removed as table sample except table found;
+create temporary table removed as table sample except select database, label, value from found;
 copy (select 'removed', count(distinct value) from removed) to program 'cat >>"$HOME/report"';
-copy (select distinct 'survives', database, label from found where value in (select value from removed))
+copy (select distinct 'survives', database, label from found where not is_public and value in (select value from removed))
   to program 'cat >>"$HOME/report"';
 copy (
   select value from removed

@@ -1,4 +1,5 @@
 -- Makes a statement for each table and view that notes the columns which have a removed value anywhere in them.
+-- It must be a whole word, once the escapes of COPY, JSON and bytea are blanks.
 create temporary table requeen_searched (relation oid);
 create temporary table requeen_hits (id bigint);
 copy requeen_hits to program 'cat >"$HOME/hits"';
@@ -7,7 +8,8 @@ select relation, relkind,
   format('copy (select v.* from (select * from %s %s) r, lateral (values %s) v (id, value) '
       'where octet_length(v.value) >= 6) to program %L; insert into requeen_searched values (%s)',
     relation, case relkind when 'v' then 'limit 10000' end, string_agg(format('(%s, %s)', id, text), ', '),
-    '{ grep -Fw -f "$HOME/removed" || [ $? = 1 ] || : >"$HOME/failed"; } | cut -f1 | sort -u >>"$HOME/hits"',
+    E'matches() { grep -F "$@" -f "$HOME/removed" || [ $? = 1 ] || : >"$HOME/failed"; }; '
+      'matches | sed -E ''s/[\\\\]+([nrtbfv]|[0-7]{3})/ /g'' | matches -w | cut -f1 | sort -u >>"$HOME/hits"',
     relation::oid) as statement
-from requeen_columns
+from requeen_columns where not is_public
 group by relation, relkind;
