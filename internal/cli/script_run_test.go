@@ -16,9 +16,9 @@ import (
 	"github.com/requeen/requeen/internal/world/raftdir/raftdirtest"
 )
 
-// TestScripts runs the command line as a person types it; the hosts of these
+// TestCommandScripts runs the command line as a person types it; the hosts of these
 // scripts can't be reached. What needs hosts is tested on the lab.
-func TestScripts(t *testing.T) {
+func TestCommandScripts(t *testing.T) {
 	template, two := makeTemplate(t), makeTemplate(t)
 	if err := storeBackup(t, two, recipientOf(t, two), raftdirtest.Options{Services: 3, Secrets: 1, Configs: 1, Labels: map[string]string{"zone": "b"}}, 2*time.Hour); err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/scaling"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
@@ -16,16 +17,19 @@ import (
 )
 
 // Runner runs the steps of one plan that only a copy has.
-type Runner struct{ Hosts ports.CopyHosts }
+type Runner struct {
+	Hosts    ports.CopyHosts
+	Services *scaling.ServiceScaler
+}
 
 type task struct {
 	*step.Task
-	hosts ports.CopyHosts
+	runner *Runner
 }
 
 // RegisterStepKinds registers the steps in the table. Their effects may be repeated, and check their own outcome.
 func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
-	newTask := func(t *step.Task) *task { return &task{Task: t, hosts: r.Hosts} }
+	newTask := func(t *step.Task) *task { return &task{Task: t, runner: r} }
 	step.Register(table, document.ForCopy, newTask, map[document.Kind]step.Kind[*task]{
 		document.Seal:         {Validate: validateStep, CheckPreconditions: guardHost, Act: seal},
 		document.DeleteFormer: {Validate: validateStep, CheckPreconditions: guardHost, Act: deleteFormerData},
@@ -68,7 +72,7 @@ func (t *task) request() ports.Shape {
 func seal(ctx context.Context, t *task) error {
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
-	installed, err := t.hosts.Seal(call, t.request(), t.Step.Allowed)
+	installed, err := t.runner.Hosts.Seal(call, t.request(), t.Step.Allowed)
 	if err == nil {
 		err = sealFault(installed, t.Step.Allowed)
 	}
@@ -92,9 +96,10 @@ func sealFault(installed state.Seal, allowed []string) error {
 func deleteFormerData(ctx context.Context, t *task) error {
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
+	t.runner.Services.ReleaseHolders(ctx, true) // They have mounted the former data.
 	at := t.request()
 	for _, aside := range at.Host.ReplacedData(t.Plan.Cluster) {
-		if err := t.hosts.DeleteSetAside(call, at, aside); err != nil {
+		if err := t.runner.Hosts.DeleteSetAside(call, at, aside); err != nil {
 			return t.failure(ctx, runerr.CodeOf(err, diag.HostUnreachable), "The former data in "+aside.Path+" could not be deleted", err)
 		}
 	}

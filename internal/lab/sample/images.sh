@@ -1,6 +1,7 @@
 # The images of the sample application. It follows image_tools.sh.
 begin db
 copy "$pg"/bin/postgres "$pg"/bin/initdb "$pg"/bin/pg_controldata "$pg"/bin/psql "$pg"/bin/pg_basebackup "$pg"/lib/plpgsql.so "$pg"/lib/dict_snowball.so
+copy "$pg"/lib/libpqwalreceiver.so # for a subscription
 ln -s "$pg"/bin/psql "$root/bin/psql"
 cp -rL --parents /usr/share/postgresql/15 /usr/share/zoneinfo/UTC "$root"
 echo 'postgres:x:999:999::/tmp:/bin/sh' >"$root/etc/passwd"

@@ -16,7 +16,7 @@ func TestCopyOnTwoNodes(t *testing.T) {
 	s := &stagedShop{shop: &shop{swarm: newSwarm(t, options), manager: "m1", worker: "w1"}}
 	must(t, s.lab.DeployShop(s.ctx, lab.Shop{Rows: 200}, func(line string) { t.Log(line) }))
 	s.on(s.manager, "docker service update -q --mount-add type=bind,src=/var/run/docker.sock,dst=/docker.sock,readonly shop_traefik && "+
-		"docker service update -q --constraint-add node.hostname==w1 shop_db && "+
+		"for name in db media; do docker service update -q --constraint-add node.hostname==w1 shop_$name; done && "+
 		"docker service update -q --constraint-add node.hostname==m1 shop_app")
 	s.startsOutside()
 	s.initialisesForMove()

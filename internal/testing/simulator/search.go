@@ -216,7 +216,11 @@ func (d drawer) argument(parameter string) string {
 // Replay runs the lines that are applicable, up to the first error.
 func (r *Run) Replay(lines []string) error {
 	for _, line := range lines {
-		if err := r.doIfApplicable(line); err != nil {
+		do := r.doIfApplicable
+		if strings.HasPrefix(line, "configure") { // All later lines need a configuration.
+			do = r.Do
+		}
+		if err := do(line); err != nil {
 			return err
 		}
 	}

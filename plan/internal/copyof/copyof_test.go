@@ -54,7 +54,7 @@ func TestRefresh(t *testing.T) {
 	}{
 		"masked":     {scripts: "shop_web", says: "and its secret shop_key."},
 		"unmasked":   {edit: func(in *plan.Input) { settings(in).SQL = nil }, says: "No script runs in PostgreSQL of shop_web."},
-		"new secret": {edit: replaces("shop_key", known), scripts: "shop_web", says: "configs of original. Replaced: shop_key."},
+		"new secret": {edit: replaces("shop_key", known), scripts: "shop_web", says: "configs of original. Its containers may connect to each other, and nothing else. Replaced: shop_key."},
 		"an unused secret of the stack": {scripts: "shop_web", says: "secrets shop_key and shop_old.", edit: func(in *plan.Input) {
 			in.State.Parts[0].Held = append(in.State.Parts[0].Held, plantest.HeldObject("secret", "s4", "shop_old"))
 		}},

@@ -122,7 +122,9 @@ func (p Planner) addStep(s server, kind document.Kind, work *document.WALWork, r
 // remedyForAbsentServer returns what to do about a database that is not deployed.
 func (p Planner) remedyForAbsentServer(database string) string {
 	source := restorepoint.Source{CopyIn: func(b *state.Backup) *state.BackupData {
-		return lists.FindPointer(b.Data, func(d *state.BackupData) bool { return slices.Contains(p.DatabasesIn(b.ID, *d), database) })
+		return lists.FindPointer(b.Data, func(d *state.BackupData) bool { // A backup of an idle volume lacks the server.
+			return !d.IsIdleVolume() && slices.Contains(p.DatabasesIn(b.ID, *d), database)
+		})
 	}}
 	isWhole := func(b *state.Backup) bool { return !b.IsPartial() }
 	point := p.Cluster.History.Choose(restorepoint.Of(source, restorepoint.Recovery).In(isWhole))

@@ -242,7 +242,17 @@ func (c *Cluster) Edit(t simulator.Task, name, content string) string {
 }
 
 func (l *login) RemoveMountedAside(ctx context.Context, g host.Guard, _, dir string, _ host.MountedVolume) error {
-	return l.change(ctx, "RemoveMountedAside", g.MachineID, g.Token, func(m *machine) { m.remove(dir) })
+	isMounted := false
+	err := l.change(ctx, "RemoveMountedAside", g.MachineID, g.Token, func(m *machine) {
+		hasMounted := func(o *container) bool { return o.isRunning && slices.Contains(o.mounted, m.find(dir)) }
+		if isMounted = m.find(dir) != nil && slices.ContainsFunc(m.containers, hasMounted); !isMounted {
+			m.remove(dir)
+		}
+	})
+	if isMounted {
+		return fmt.Errorf("a process has mounted %s: %w", dir, host.ErrNeeded)
+	}
+	return err
 }
 
 func (l *login) MakeDirectory(ctx context.Context, g host.Guard, e state.ExcludedPath) error {
