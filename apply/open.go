@@ -67,7 +67,7 @@ func newRunner(p ports.Ports, req Request) *runner {
 	for _, addKinds := range []func(step.ImplementationTable){r.backups.RegisterStepKinds, r.recoveries.RegisterStepKinds,
 		r.shapes.RegisterStepKinds, r.restores.RegisterStepKinds, r.schedules.RegisterStepKinds,
 		r.maintenance.RegisterStepKinds, (&wal.Runner{Keeper: p.WALKeeper}).RegisterStepKinds,
-		(&copyof.Runner{Hosts: p.CopyHosts, Services: r.services}).RegisterStepKinds} {
+		(&copyof.Runner{Hosts: p.CopyHosts, Stopper: p.Stopper}).RegisterStepKinds} {
 		addKinds(r.kinds)
 	}
 	return r

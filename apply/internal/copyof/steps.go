@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
-	"github.com/requeen/requeen/apply/internal/scaling"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
@@ -18,8 +17,8 @@ import (
 
 // Runner runs the steps of one plan that only a copy has.
 type Runner struct {
-	Hosts    ports.CopyHosts
-	Services *scaling.ServiceScaler
+	Hosts   ports.CopyHosts
+	Stopper ports.Stopper
 }
 
 type task struct {
@@ -96,8 +95,15 @@ func sealFault(installed state.Seal, allowed []string) error {
 func deleteFormerData(ctx context.Context, t *task) error {
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
-	t.runner.Services.ReleaseHolders(ctx, true) // They have mounted the former data.
 	at := t.request()
+	// The holders have mounted the former data, and the workloads that they were for are running by now.
+	holders, err := t.runner.Stopper.ListHolders(call, at.Node)
+	if err == nil && len(holders) > 0 {
+		err = t.runner.Stopper.ReleaseHolders(call, at.Node, holders)
+	}
+	if err != nil {
+		return t.failure(ctx, diag.HostUnreachable, "The requeen-holder-* containers could not be removed", err)
+	}
 	for _, aside := range at.Host.ReplacedData(t.Plan.Cluster) {
 		if err := t.runner.Hosts.DeleteSetAside(call, at, aside); err != nil {
 			return t.failure(ctx, runerr.CodeOf(err, diag.HostUnreachable), "The former data in "+aside.Path+" could not be deleted", err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cli"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/world/privatedir"
 )
 
@@ -30,6 +31,7 @@ func TestMain(m *testing.M) {
 	// The runtime starts its goroutine for signals at their first use, which must not be inside a synctest bubble.
 	_, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	stop()
+	archive.CompressAll([]byte("first")) // The same goes for the channel of the shared encoder.
 	var err error
 	if testdata, err = filepath.Abs("testdata"); err != nil {
 		panic(err)
