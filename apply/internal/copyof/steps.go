@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -96,9 +97,8 @@ func deleteFormerData(ctx context.Context, t *task) error {
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	at := t.request()
-	// The holders have mounted the former data, and the workloads that they were for are running by now.
 	holders, err := t.runner.Stopper.ListHolders(call, at.Node)
-	if err == nil && len(holders) > 0 {
+	if holders = lists.Filter(holders, t.isOfFinishedRestore); err == nil && len(holders) > 0 {
 		err = t.runner.Stopper.ReleaseHolders(call, at.Node, holders)
 	}
 	if err != nil {
@@ -110,4 +110,10 @@ func deleteFormerData(ctx context.Context, t *task) error {
 		}
 	}
 	return nil
+}
+
+// isOfFinishedRestore reports whether a holder has protected the former data during a restore. It has that data mounted.
+func (t *task) isOfFinishedRestore(h state.PlaceholderContainerOwner) bool {
+	swarm, isTemporary := t.LatestObservation.Swarm, h.RestoreID != "" || h.TemporarilyStoppedService != ""
+	return isTemporary && swarm != nil && !swarm.RecordsOwnerAsStopped(h)
 }

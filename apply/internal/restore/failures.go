@@ -46,6 +46,8 @@ func (f FailedApplications) OmitsStep(p *document.Plan, s document.Step) bool {
 	switch {
 	case len(f) == 0:
 		return false
+	case s.Kind == document.DeleteFormer:
+		return true
 	case len(SourceAndWorkloadIDs(s)) > 0:
 		return f.hasAll(SourceAndWorkloadIDs(s))
 	case s.IsForUndo():

@@ -33,11 +33,14 @@ lists_databases() {
 # can_start_alone fails if the server needs files that this container lacks.
 can_start_alone() { ! [ -L pg_wal ] && [ -d pg_wal/archive_status ] && [ -z "$(ls pg_tblspc)" ]; }
 
-# check_primary fails if a standby's files name a primary that is none of the copy's services, whose names have no dot.
+# check_primary fails if a standby's files name a primary by an address, or by a name in a domain. The names of the copy's
+# services have no dot, except for those with "tasks." before them or a stack's network behind them.
 check_primary() {
-	connection=$(cat postgresql.conf postgresql.auto.conf recovery.conf 2>/dev/null | grep '^ *primary_conninfo' | tail -n 1)
-	! printf '%s\n' "$connection" | sed 's/tasks[.]//g' | grep -Eq "(host(addr)? *=[ ']*|://([^@/]*@)?)[[:alnum:]_-]+[.]" ||
-		fail "it is a standby whose primary_conninfo names a server outside the copy, so add its service to exclude in the copy_of block"
+	hosts=$(cat postgresql.conf postgresql.auto.conf recovery.conf 2>/dev/null | grep '^ *primary_conninfo' | tail -n 1 |
+		grep -Eo "host(addr)? *=[ ']*[^ ']+|://[^/?']+" | sed -E "s/^host(addr)? *=[ ']*//; s|^://(.*@)?||" | tr , '\n')
+	! printf '%s\n' "$hosts" | grep -Ev '^/|^tasks[.]|[.].*_' | grep -Eq '[.]|:.*:' ||
+		fail "it is a standby whose primary_conninfo names a server outside the copy. Add its service and its volume to \
+exclude in the copy_of block"
 }
 
 set_for_good() { printf '\n%s\n' "$1" >>"$data/postgresql.auto.conf" || exit; } # SETTING

@@ -90,8 +90,11 @@ func TestMaskingIsProven(t *testing.T) {
 		s.query(`create database "it's ö"`)
 		m.run("psql", "-X", "-h", s.data()+".socket", "-d", "it's ö", "-c", `create schema "a b"; create table "a b"."%s" as `+
 			`select convert_to(E'to:\nreal' || n || '@real.example.', 'UTF8') as "v'" from generate_series(1, 500) n`)
+		s.query(`create table escaped as select format('"\u003creal%s@real.example\u003e"', n)::json as header, ` +
+			`format('CORP\real%s@real.example', n) as login from generate_series(1, 500) n`)
 		_, report = s.prepares("elsewhere", "\\connect postgres\n"+complete)
-		m.expectNames("in another database", report.Survivors, "it's ö/a b.%s.v'")
+		m.expectNames("in another database", report.Survivors, "it's ö/a b.%s.v'",
+			"postgres/escaped.header", "postgres/escaped.login")
 	}, 10, 15, 18)
 }
 
@@ -112,7 +115,7 @@ func TestACopyTakesNoRowsOfItsOriginal(t *testing.T) {
 
 		m.run("pg_basebackup", "-R", "-h", s.data()+".socket", "-D", m.dir+"/standby", "-c", "fast")
 		m.server("standby").prepare("")
-		m.shell("rm -r work; sed -i 's/host=[^ ]*/host=10.0.0.5/' standby/*.conf")
+		m.shell("rm -r work; sed -i 's/host=[^ ]*/host=db,10.0.0.5/' standby/*.conf")
 		start := database.TimelineStart{Directory: m.dir + "/standby", WorkDirectory: m.dir + "/work"}
 		if said, err := m.command(start.PrepareCopyCommand("", nil)...).CombinedOutput(); !strings.Contains(string(said), "outside") {
 			m.t.Errorf("a standby of another host is prepared: %v\n%s", err, said)

@@ -16,10 +16,11 @@ import (
 func TestDrillLoadsADump(t *testing.T) {
 	s := &shop{swarm: newSwarm(t, lab.Options{Name: "dumpdr", Suite: "sid", Managers: 1}), manager: "m1"}
 	must(t, s.lab.ImportDatabaseImages(s.ctx, "m1"))
-	s.on("m1", "docker service create -q --no-resolve-image --dns 127.0.0.1 --name orders --stop-signal INT "+
-		"-e POSTGRES_USER=shop -e POSTGRES_PASSWORD_FILE=/etc/hostname "+
+	s.on("m1", "printf secret | docker secret create password - && "+
+		"docker service create -q --no-resolve-image --dns 127.0.0.1 --name orders --stop-signal INT --secret password "+
+		"-e POSTGRES_USER=shop -e POSTGRES_PASSWORD_FILE=/run/secrets/password "+
 		"--mount src=orders,dst=/var/lib/postgresql localhost/postgres:1 /start")
-	s.succeeds("m1", `docker exec $(docker ps -qf name=orders) psql -c "create table sold as select generate_series(1, 500)"`)
+	s.succeeds("m1", `docker exec $(docker ps -qf name=orders) /sql "create table sold as select generate_series(1, 500)"`)
 	s.initialises()
 	s.edit(initApplications, `
   applications { exclude = ["volume.orders"] }

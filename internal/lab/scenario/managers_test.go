@@ -14,13 +14,13 @@ func TestThreeManagers(t *testing.T) {
 	r := newStories(t, lab.Options{Name: "three", Suite: "sid", Managers: 3, Workers: 1})
 	r.tell("a backup", func(s *swarm) { s.opensByHand(s.backsUp()) })
 	r.tell("a backup is killed and continued", func(s *swarm) { s.killedAfter(6) })
+	r.tell("a backup is booted", (*swarm).drills)
 	r.tell("the quorum is lost", (*swarm).twoReplaced)
 	r.tell("auto-lock", (*swarm).lockedRotates)
+	r.tell("a reviewed plan", (*swarm).reviewedPlan)
 	if torture() {
-		r.tell("a backup is booted", (*swarm).drills)
 		r.tell("every engine is stopped", (*swarm).allStopped)
 		r.tell("every disk is new", (*swarm).refusesOnEmptyDisks)
-		r.tell("a reviewed plan", (*swarm).reviewedPlan)
 	}
 	r.tell("a recovery is killed and continued", func(s *swarm) {
 		s.recoveryKilledAfter(func(recoveryPlan) int { return 11 }, true, []string{"m2", "m3"})

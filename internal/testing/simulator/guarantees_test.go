@@ -64,7 +64,7 @@ var ways = []way{{
 	name: "declared directory", settings: []string{"directory"}, kind: "bind", setUp: "configure declared",
 	store: "backup", part: "directory.shop", objects: `/directory-shop`, damage: "damage-backup shop",
 	readBack: "/directory-shop", older: "first application",
-	drill: labCheck{"drilldata_test.go", `"directory.books: the drill command ended with status"`},
+	drill: labCheck{"drilldata_test.go", `"unpacked, and the drill command succeeded"`},
 }, {
 	name: "incremental", settings: []string{"incremental"}, setUp: "enable-restic\nconfigure init", store: "backup",
 	part: "volume.shop_data", objects: ` volume-shop_data`, damage: "damage-backup shop", readBack: "/data/",

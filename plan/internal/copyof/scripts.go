@@ -3,6 +3,7 @@ package copyof
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/base/cmdline"
@@ -30,10 +31,11 @@ func (p planner) addScripts() *cluster.Unmet {
 		}
 		for _, db := range held.PostgreSQLServers() {
 			s.DataRestore.Disconnects = append(s.DataRestore.Disconnects, db.Name)
-			s.Reason += " Switches off the WAL archiving, subscriptions and foreign servers of " + db.Words() + "."
-			if db.Name == "" {
-				s.Notice = "No server ran on its PostgreSQL files. Unless an earlier backup knows one, they stay as they are."
-				s.Reason += " " + s.Notice
+			if db.Name != "" {
+				s.Reason += " Switches off the WAL archiving, subscriptions and foreign servers of " + db.Words() + "."
+			} else {
+				const notice = "No server ran on its PostgreSQL files. Unless an earlier backup knows one, their subscriptions stay on."
+				s.Reason, s.Notice = s.Reason+" "+notice, strings.TrimSpace(s.Notice+" "+notice)
 			}
 			if p.hasScript(db.Name) {
 				text := "Runs the script of " + db.Name + " without a network, before the data is moved into place."
