@@ -125,7 +125,7 @@ func TestACopyTakesNoRowsOfItsOriginal(t *testing.T) {
 			copied, report := s.prepares(name, script)
 			m.expectNames("subscriptions", report.Subscriptions, "subscriber/shop")
 			m.expectNames("foreign servers", report.ForeignServers, "subscriber/billing")
-			m.run(copied.timelineCommand(true)...)
+			m.run(copied.timelineCommand(false)...)
 			copied.start()
 			copied.expect("select subenabled, subslotname is null, current_setting('archive_mode') from pg_subscription", "f|t|off")
 			inSubscriber(copied, "drop subscription shop")

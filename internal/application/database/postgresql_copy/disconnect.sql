@@ -1,3 +1,10 @@
+-- This comes first: PostgreSQL 10 can't update the row of a subscription without a slot.
+copy (
+  update pg_subscription set subconninfo = 'host=switched-off.invalid'
+  where subdbid = (select oid from pg_database where datname = current_database())
+  returning 'subscription', current_database(), subname
+) to program 'cat >>"$HOME/report"';
+
 -- Without its slot's name, a subscription can't take the original's slot, or drop it.
 do $$
 declare
@@ -10,12 +17,6 @@ begin
     execute format('alter subscription %I set (slot_name = none)', name);
   end loop;
 end $$;
-
-copy (
-  update pg_subscription set subconninfo = 'host=switched-off.invalid'
-  where subdbid = (select oid from pg_database where datname = current_database())
-  returning 'subscription', current_database(), subname
-) to program 'cat >>"$HOME/report"';
 
 -- A name without a dot is one of the copy's own services.
 copy (

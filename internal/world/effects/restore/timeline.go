@@ -50,6 +50,9 @@ func (e *Effects) StartTimeline(
 	}
 	r := &replay{effects: e, restore: d, server: s, image: image}
 	start := r.timelineStart()
+	if e.Reach.CopyOf != nil { // its preparation has shut the server down
+		start.WasRunning = false
+	}
 	if started.Unsearched, err = r.inspect(ctx, &start); err != nil {
 		return started, err
 	}
