@@ -100,6 +100,7 @@ run_script() { # FILE
 	# A prepared transaction could commit unmasked rows later.
 	in_each_database "select format('rollback prepared %L', gid) from pg_prepared_xacts where database = current_database() \\gexec"
 	on_bytes "$sample_sql"
+	on_bytes "$share_addresses_sql"
 	PGDATABASE=$(sql -d template1 -c "select case count(*) when 1 then min(datname::text) else 'postgres' end
 		from pg_database where datallowconn and not datistemplate and datname <> 'postgres'") || exit
 	# The last statement fails in a transaction, which the end of the session would roll back unnoticed.

@@ -87,6 +87,12 @@ func TestMaskingIsProven(t *testing.T) {
 		_, report = s.prepares("source", maskAddresses, "customers.email")
 		m.expectNames("with a public source", report.Survivors, "postgres/audit.old_row")
 
+		s.query(`create table subscribers as select 'reader' || n || '@list.example' as email from generate_series(1, 50000) n;
+			create table bounces as select email from subscribers limit 2;
+			create table links as select '/unsubscribe?e=' || replace(email, '@', '%40') as url from subscribers`)
+		_, report = s.prepares("few", "update subscribers set email = null")
+		m.expectNames("with a few addresses of a large table", report.Survivors, "postgres/bounces.email", "postgres/links.url")
+
 		s.query(`create database "it's ö"`)
 		m.run("psql", "-X", "-h", s.data()+".socket", "-d", "it's ö", "-c", `create schema "a b"; create table "a b"."%s" as `+
 			`select convert_to(E'to:\nreal' || n || '@real.example.', 'UTF8') as "v'" from generate_series(1, 500) n`)

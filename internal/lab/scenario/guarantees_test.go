@@ -29,7 +29,7 @@ func TestDrillLoadsADump(t *testing.T) {
     kind    = "postgresql"
   }`)
 	s.applies(0)
-	s.prints(s.does("backup", "drill", "-verbose", "-only=application.orders"),
+	s.prints(s.does("backup", "drill", "-only=application.orders"),
 		"image.localhost/postgres:1", "restored database.orders", "orders is proved")
 }
 

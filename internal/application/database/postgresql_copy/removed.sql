@@ -10,7 +10,10 @@ copy (select 'removed', count(distinct value) from removed) to program 'cat >>"$
 copy (select distinct 'survives', database, label from found where not is_public and value in (select value from removed))
   to program 'cat >>"$HOME/report"';
 copy (
-  select value from removed
-  order by row_number() over (partition by database, label) * case when value ~ '@' then 1 else 3 end
-  limit 100
+  select distinct unnest(array[value, replace(replace(value, '@', '%40'), '+', '%2b')]) -- also as in a URL
+  from (
+    select value from removed
+    order by row_number() over (partition by database, label) * case when value ~ '@' then 1 else 3 end
+    limit 100
+  ) chosen
 ) to program 'cat >"$HOME/removed"';

@@ -48,7 +48,7 @@ func (e *Effects) withReplaysAndScripts(
 		}
 		for _, script := range d.Scripts {
 			if err := e.runScript(ctx, d, script, staged); err != nil {
-				return cmp.Or(ctx.Err(), scriptFailure(d, script, err))
+				return cmp.Or(ctx.Err(), e.scriptFailure(d, script, err))
 			}
 		}
 		return nil

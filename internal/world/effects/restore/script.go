@@ -66,7 +66,7 @@ func (e survivorsError) Error() string {
 
 func objectName(o database.ServerObject) string { return o.Name }
 
-func scriptFailure(d ports.DataRestore, script ports.Script, cause error) error {
+func (e *Effects) scriptFailure(d ports.DataRestore, script ports.Script, cause error) error {
 	name := script.Server.Database.Name
 	failure := diag.Diagnostic{
 		Severity: diag.Error, Code: diag.ScriptFailed, Node: d.Node, Summary: "The script of " + name + " has failed",
@@ -78,9 +78,10 @@ func scriptFailure(d ports.DataRestore, script ports.Script, cause error) error 
 		return failure
 	}
 	if survivors, isIncomplete := errors.AsType[survivorsError](cause); isIncomplete {
-		columns := lists.Map(lists.SortedUnique(lists.Map(survivors, objectName)), strconv.Quote)
+		public := append(lists.Map(survivors, objectName), e.Reach.CopyOf.PublicColumns[name]...)
+		columns := lists.Map(lists.SortedUnique(public), strconv.Quote)
 		failure.Summary, failure.Detail = "The masking of "+name+" is incomplete", survivors.Error()
-		failure.Remedy = fmt.Sprintf("Extend the script, and repeat the command. If the values may stay, add to the "+
+		failure.Remedy = fmt.Sprintf("Extend the script, and repeat the command. If all these values may stay, set in the "+
 			"copy_of block: public_columns = { %q = [%s] }", "database."+name, strings.Join(columns, ", "))
 	}
 	failure.Detail += " The unmasked data was not moved into place."
