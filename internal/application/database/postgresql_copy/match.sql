@@ -4,8 +4,8 @@ copy requeen_sample from program 'cat "$HOME/sample"';
 analyze requeen_sample;
 set work_mem = '64MB';
 select format('copy (select current_database(), label, value, is_public from (select distinct v.* '
-    'from %s r, lateral (values %s) v (id, value) where v.value in (select value from requeen_sample)) found '
-    'join requeen_columns using (id)) to program %L',
-  relation, string_agg(format('(%s, %s)', id, short_text), ', '), 'cat >>"$HOME/found"')
+    'from (select unnest(%L::bigint[]) id, unnest(array[%s]) as value from %s r) v '
+    'where v.value in (select value from requeen_sample)) found join requeen_columns using (id)) to program %L',
+  array_agg(id), string_agg(short_text, ', '), relation, 'cat >>"$HOME/found"')
 from requeen_columns where relkind <> 'v' and is_text
 group by relation \gexec

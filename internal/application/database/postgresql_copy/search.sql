@@ -5,9 +5,9 @@ create temporary table requeen_hits (id bigint);
 copy requeen_hits to program 'cat >"$HOME/hits"';
 create temporary table requeen_searches as
 select relation, relkind,
-  format('copy (select v.* from (select * from %s %s) r, lateral (values %s) v (id, value) '
+  format('copy (select * from (select unnest(%L::bigint[]) id, unnest(array[%s]) as value from (select * from %s %s) r) v '
       'where octet_length(v.value) >= 6) to program %L; insert into requeen_searched values (%s)',
-    relation, case relkind when 'v' then 'limit 10000' end, string_agg(format('(%s, %s)', id, text), ', '),
+    array_agg(id), string_agg(text, ', '), relation, case relkind when 'v' then 'limit 10000' end,
     E'matches() { grep -F "$@" -f "$HOME/removed" || [ $? = 1 ] || : >"$HOME/failed"; }; '
       'matches | { sed -E ''p; s/[\\\\]+([nrtbfv]|[0-7]{3}|u[0-9a-f]{4})/ /g'' || : >"$HOME/failed"; } | '
       'matches -w | cut -f1 | sort -u >>"$HOME/hits"',
