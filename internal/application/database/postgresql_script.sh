@@ -1,6 +1,7 @@
 # Prepares the data directory of a copy, on which no server runs. It follows common.sh and postgresql_timeline.sh, and
 # the variables with the text of the files in postgresql_copy/.
 # shellcheck disable=SC2154,SC2034 # those files share the variables
+# shellcheck disable=SC2030,SC2031 # on_bytes changes the encoding only for itself
 
 # with_settings runs the server's program. Settings on its command line override those of ALTER SYSTEM, so the server
 # archives nothing, waits for no standby and has no timeouts. With opened, it runs in single-user mode in that database.

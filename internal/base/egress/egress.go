@@ -69,10 +69,10 @@ func (d Destination) String() string {
 	} else if d.Network.IsValid() {
 		address = d.Network.String()
 	}
-	switch {
-	case d.FirstPort == 0:
+	switch d.FirstPort {
+	case 0:
 		return address
-	case d.FirstPort == d.LastPort:
+	case d.LastPort:
 		return net.JoinHostPort(address, fmt.Sprint(d.FirstPort))
 	}
 	return net.JoinHostPort(address, fmt.Sprintf("%d-%d", d.FirstPort, d.LastPort))
