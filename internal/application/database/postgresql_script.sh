@@ -38,7 +38,7 @@ can_start_alone() { ! [ -L pg_wal ] && [ -d pg_wal/archive_status ] && [ -z "$(l
 # services have no dot, except for those with "tasks." before them or a stack's network behind them.
 check_primary() {
 	hosts=$(cat postgresql.conf postgresql.auto.conf recovery.conf 2>/dev/null | grep '^ *primary_conninfo' | tail -n 1 |
-		grep -Eo "host(addr)? *=[ ']*[^ ']+|://[^/?']+" | sed -E "s/^host(addr)? *=[ ']*//; s|^://(.*@)?||" | tr , '\n')
+		grep -Eo "host(addr)? *=[ ']*[^ '&]+|://[^/?']+" | sed -E "s/^host(addr)? *=[ ']*//; s|^://(.*@)?||" | tr , '\n')
 	! printf '%s\n' "$hosts" | grep -Ev '^/|^tasks[.]|[.].*_' | grep -Eq '[.]|:.*:' ||
 		fail "it is a standby whose primary_conninfo names a server outside the copy. Add its service and its volume to \
 exclude in the copy_of block"
@@ -56,6 +56,7 @@ disconnect() {
 	while IFS= read -r database; do
 		alone "$(printf %b "$database")" "$disconnect_sql" || fail "$(cause_in "$work/log")"
 	done <"$work/databases"
+	: >>postmaster.opts # by this file, new_timeline knows a stopped server
 }
 
 sql() { psql -XAtqw -v ON_ERROR_STOP=1 -v VERBOSITY=terse "$@"; }

@@ -89,7 +89,7 @@ func TestMaskingIsProven(t *testing.T) {
 
 		s.query(`create table subscribers as select 'reader' || n || '@list.example' as email from generate_series(1, 50000) n;
 			create table bounces as select email from subscribers limit 2;
-			create table links as select '/unsubscribe?e=' || replace(email, '@', '%40') as url from subscribers`)
+			create table links as select '/share?to=mailto%3A' || replace(email, '@', '%40') as url from subscribers`)
 		_, report = s.prepares("few", "update subscribers set email = null")
 		m.expectNames("with a few addresses of a large table", report.Survivors, "postgres/bounces.email", "postgres/links.url")
 
@@ -131,7 +131,9 @@ func TestACopyTakesNoRowsOfItsOriginal(t *testing.T) {
 			copied, report := s.prepares(name, script)
 			m.expectNames("subscriptions", report.Subscriptions, "subscriber/shop")
 			m.expectNames("foreign servers", report.ForeignServers, "subscriber/billing")
-			m.run(copied.timelineCommand(false)...)
+			if timeline := m.run(copied.timelineCommand(false)...); timeline == "" && script == "" && m.version >= 12 {
+				m.t.Error("the copy stays on the timeline of its original")
+			}
 			copied.start()
 			copied.expect("select subenabled, subslotname is null, current_setting('archive_mode') from pg_subscription", "f|t|off")
 			inSubscriber(copied, "drop subscription shop")
