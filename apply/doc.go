@@ -9,7 +9,6 @@
 // behind the ports.
 //
 // runner.go has the course of a run, and on_failure.go what follows a failure. The steps run in the packages below
-// internal: backup, recovery, shape, restore, maintenance, schedule, wal and copyof.
-// internal/runfiles/journal records what
-// was done, and package progress tells what that means for the steps to come.
+// internal: backup, recovery, shape, restore, maintenance, schedule, wal and copyof. internal/runfiles/journal records
+// what was done, and package progress tells what that means for the steps to come.
 package apply
