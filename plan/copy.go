@@ -26,12 +26,10 @@ func SealProblems(cfg *schema.Config, st *state.State) []SealProblem {
 type CopiedData struct {
 	// BackupByApplication has the IDs of the backups that were last restored, where they are recorded.
 	BackupByApplication map[string]string
-	// Masked and Unmasked are the sorted names of the running database servers.
-	Masked, Unmasked []string
+	copyof.Databases
 }
 
 // DescribeCopiedData returns where the data of a copy are from, and which are masked. st must have a swarm.
 func DescribeCopiedData(cfg *schema.Config, st *state.State) CopiedData {
-	masked, unmasked := copyof.RunningDatabases(cfg.Cluster.CopyOf, st)
-	return CopiedData{BackupByApplication: copyof.DataOrigins(st), Masked: masked, Unmasked: unmasked}
+	return CopiedData{copyof.DataOrigins(st), copyof.RunningDatabases(cfg.Cluster.CopyOf, st)}
 }

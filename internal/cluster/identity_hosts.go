@@ -12,7 +12,10 @@ import (
 // has it too, if a copy is declared, and if it is not known where the identity is.
 func NodesWithOnlyIdentity(cfg *schema.Config, st *state.State, repository string) []string {
 	declared, seen := cfg.Repository(repository), st.Repository(repository)
-	if declared == nil || seen == nil || declared.IdentityHasCopy || !cfg.Capabilities().StoresBackups {
+	isKnown := declared != nil && seen != nil
+	isKeptElsewhere := isKnown && declared.IdentityHasCopy
+	belongsToOriginal := !cfg.Capabilities().StoresBackups
+	if !isKnown || isKeptElsewhere || belongsToOriginal {
 		return nil
 	}
 	return seen.IdentityOnlyOn

@@ -68,12 +68,13 @@ func (r *HostRestore) HasBegunSwap() bool {
 	return r != nil && (r.Phase == RestoreSwapping || r.Phase == RestoreDone)
 }
 
-// ReplacedData returns the former data that a cluster's restores have set aside on the host, and no longer need.
-func (h Host) ReplacedData(cluster string) (asides []SetAside) {
-	for _, a := range h.SetAsides {
-		if isOfCluster := a.DataOf != "" && a.Cluster == cluster; isOfCluster && !a.Unfinished && !a.IsLeftBehind {
-			asides = append(asides, a)
-		}
-	}
-	return asides
+// IsReplacedDataOf reports whether a restore of the cluster has set the data aside, to put other data in its place.
+func (a SetAside) IsReplacedDataOf(cluster string) bool {
+	return a.DataOf != "" && a.Cluster == cluster && !a.IsLeftBehind
+}
+
+// Supersedes reports whether the restore has begun to replace what an earlier one, with that ID on the host, has brought.
+func (r HostRestore) Supersedes(id string) bool {
+	_, source, _ := strings.Cut(id, ".")
+	return r.HasBegunSwap() && r.ID > id && strings.HasSuffix(r.ID, "."+source)
 }

@@ -49,6 +49,8 @@ type Applied struct {
 	CopiedWith map[string]string `json:"copied_with,omitempty"`
 	// CopiedFrom has the ID of the backup from which a copy has last restored each application, by its name.
 	CopiedFrom map[string]string `json:"copied_from,omitempty"`
+	// MaskingProofs has the database servers of a copy whose masking was proven, with the host's ID of that restore.
+	MaskingProofs map[string]string `json:"masking_proofs,omitempty"`
 }
 
 // IsUnusable reports whether the record is unreadable or from a newer release. Overwriting such a record needs an

@@ -129,7 +129,7 @@ type Risk string
 const (
 	Safe        Risk = "safe"
 	Interrupts  Risk = "interrupts" // less control plane for a while
-	Deletes     Risk = "deletes"    // backups are gone for good; the configuration says so, and nobody is asked
+	Deletes     Risk = "deletes"    // backups, or a copy's former data, are gone for good; the configuration says so, and nobody is asked
 	Destructive Risk = "destructive"
 )
 
@@ -233,6 +233,8 @@ type Step struct {
 	WAL *WALWork `json:"wal,omitempty"`
 	// Allowed are the destinations that a seal step lets the containers reach. "*" removes the seal.
 	Allowed []string `json:"allowed,omitempty"`
+	// Former is what a delete-former step deletes.
+	Former FormerData `json:"former,omitzero"`
 	// Command is what a check or install step runs, as it was reviewed with the plan.
 	Command string `json:"command,omitempty"`
 	// Live tells of an archive step, and of the verify step after it, that the engine runs on

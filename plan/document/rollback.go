@@ -16,6 +16,6 @@ type Rollback struct {
 	BackupOnly []string `json:"backup_only,omitempty"`
 	// UndoParts are the -only and -exclude flags that undo the rollback, by restoring that backup.
 	UndoParts []string `json:"undo_parts,omitempty"`
-	// IsDisposable reports that the plan replaces only what a copy has restored itself, and so needs no approval.
+	// IsDisposable reports that the plan replaces only what a copy has restored itself, which needs no approval.
 	IsDisposable bool `json:"is_disposable,omitempty"`
 }

@@ -104,12 +104,17 @@ func deleteFormerData(ctx context.Context, t *task) error {
 	if err != nil {
 		return t.failure(ctx, diag.HostUnreachable, "The requeen-holder-* containers could not be removed", err)
 	}
-	for _, aside := range at.Host.ReplacedData(t.Plan.Cluster) {
+	for _, aside := range lists.Filter(at.Host.SetAsides, t.mayDelete) {
 		if err := t.runner.Hosts.DeleteSetAside(call, at, aside); err != nil {
 			return t.failure(ctx, runerr.CodeOf(err, diag.HostUnreachable), "The former data in "+aside.Path+" could not be deleted", err)
 		}
 	}
 	return nil
+}
+
+// mayDelete reports whether the plan has shown the deletion of some data, and their restore no longer needs them.
+func (t *task) mayDelete(a state.SetAside) bool {
+	return t.Step.Former.Includes(a) && a.IsReplacedDataOf(t.Plan.Cluster) && !a.Unfinished
 }
 
 // isOfFinishedRestore reports whether a holder has protected the former data during a restore. It has that data mounted.

@@ -47,6 +47,11 @@ func (t *task) noteDisconnected(server string, c database.PreparedCopy) {
 }
 
 func (t *task) noteProof(server string, c database.PreparedCopy) {
+	if c.IsMaskingProven() {
+		t.runner.maskingProofs.Lock()
+		t.Result.ProvenMasked = append(t.Result.ProvenMasked, server)
+		t.runner.maskingProofs.Unlock()
+	}
 	if c.RemovedValues == 0 {
 		t.Note(t.Step, "The script of %s has changed or deleted none of the sampled values, so its masking is not proven", server)
 		return
@@ -54,7 +59,8 @@ func (t *task) noteProof(server string, c database.PreparedCopy) {
 	t.Note(t.Step, "Searched %s for %s that its script has changed or deleted, and found none", server,
 		words.Count(c.RemovedValues, "sampled value", "sampled values"))
 	if len(c.UnsearchedViews) > 0 {
-		t.Note(t.Step, "Not searched, because of an error or a timeout: %s", words.Some(describeObjects("the view", c.UnsearchedViews)))
+		t.Note(t.Step, "The masking of %s is not proven. Not searched, because of an error or a timeout: %s", server,
+			words.Some(describeObjects("the view", c.UnsearchedViews)))
 	}
 }
 

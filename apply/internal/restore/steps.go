@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/meter"
@@ -46,6 +47,7 @@ type Runner struct {
 	loadedImages            []loadedImage // loadedImages lists the images that any step has loaded.
 	// stopHelperUploads cancels the uploads of StartHelperProgramUploads, and waits for them.
 	stopHelperUploads func()
+	maskingProofs     sync.Mutex // maskingProofs guards Result.ProvenMasked.
 }
 
 // task holds the state of a running restore step.

@@ -125,6 +125,8 @@ type Result struct {
 	LacksData bool
 	// RestoredSteps are the steps that have restored a source, or files in one, in this attempt or an earlier one.
 	RestoredSteps []document.Step
+	// ProvenMasked names the database servers of a copy whose masking this attempt has proven.
+	ProvenMasked []string
 	// IsRolledBack is set if a rollback has changed something that can be undone.
 	IsRolledBack bool
 	// Undo is the restore that brings back what the run has replaced, or nil.

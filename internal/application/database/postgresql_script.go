@@ -75,3 +75,8 @@ func ParsePreparedCopy(output string) (c PreparedCopy, err error) {
 	}
 	return c, err
 }
+
+// IsMaskingProven reports whether the script has removed sampled values, and a complete search has found none of them.
+func (c PreparedCopy) IsMaskingProven() bool {
+	return c.RemovedValues > 0 && len(c.Survivors) == 0 && len(c.UnsearchedViews) == 0
+}

@@ -55,7 +55,8 @@ func parsePorts(text string) (first, last uint16, _ error) {
 	}
 	low, lowErr := strconv.ParseUint(from, 10, 16)
 	high, highErr := strconv.ParseUint(to, 10, 16)
-	if lowErr != nil || highErr != nil || low == 0 || high < low {
+	areNumbers, isAscendingFromOne := lowErr == nil && highErr == nil, 1 <= low && low <= high
+	if !areNumbers || !isAscendingFromOne {
 		return 0, 0, errors.New("its port is no number from 1 to 65535, and no range such as 8000-8010")
 	}
 	return uint16(low), uint16(high), nil

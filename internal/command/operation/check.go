@@ -100,6 +100,9 @@ func (c *Commands) lastApplyRecordUpdater(progress execution.Progress, runErr er
 		if !isStale || !recording.IsSupersededByLaterApply(progress.Plan, *applied) {
 			c.runner.Recorder(progress.Approvals).MarkApplyBegunOrFinished(applied, progress.Plan, runErr == nil)
 		}
+		for _, run := range progress.Runs {
+			recording.RecordMaskingProofs(applied, run.Result)
+		}
 	}
 }
 

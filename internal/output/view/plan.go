@@ -29,7 +29,7 @@ type planView struct {
 }
 
 func (s Screen) planView(p *document.Plan) planView {
-	return planView{Plan: p, approvals: requiredApprovals(p), isVerbose: s.Verbose, isCompact: s.Compact,
+	return planView{Plan: p, approvals: document.CodesNeedingApproval(p), isVerbose: s.Verbose, isCompact: s.Compact,
 		isBackupRun: s.IsBackupRun, traffic: s.Traffic, reasons: s.Reasons, interrupted: s.Interrupted}
 }
 

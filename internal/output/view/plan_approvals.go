@@ -1,7 +1,6 @@
 package view
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -9,33 +8,6 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/plan/document"
 )
-
-// requiredApprovals returns the values of -approve that a plan needs.
-func requiredApprovals(p *document.Plan) (approvals []string) {
-	for _, h := range p.Hazards {
-		if hazardNeedsApproval(p, h) {
-			approvals = append(approvals, h.Code)
-		}
-	}
-	for _, s := range p.Steps {
-		if s.Risk == document.Destructive && len(stepHazardCodes(p, s.ID)) == 0 && !p.ReplacesOnlyCopiedData() {
-			approvals = append(approvals, fmt.Sprint("step:", s.ID))
-		}
-	}
-	return lists.SortedUnique(approvals)
-}
-
-// hazardNeedsApproval reports whether a hazard must be approved before the plan runs, because the hazard or its step is
-// destructive.
-func hazardNeedsApproval(p *document.Plan, h document.Hazard) bool {
-	if p.ReplacesOnlyCopiedData() {
-		return false
-	}
-	if row, _ := diag.Lookup(h.Code); row.Class == diag.Destructive {
-		return true
-	}
-	return slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.ID == h.Step && s.Risk == document.Destructive })
-}
 
 // DescribeApprovalReason returns a sentence, without its full stop, on why a plan needs the approvals.
 func DescribeApprovalReason(p *document.Plan, approvals []string) string {

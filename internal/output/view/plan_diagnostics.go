@@ -119,7 +119,7 @@ func describeUnplannedWork(group []mergeableMessage) (sentences []string) {
 // needsOperatorDecision reports whether a hazard asks the operator to decide: it needs an approval, or it offers a choice that
 // does not block the run.
 func (v planView) needsOperatorDecision(h document.Hazard) bool {
-	return hazardNeedsApproval(v.Plan, h) || h.Code == diag.DataShrunk
+	return v.NeedsApproval(h) || h.Code == diag.DataShrunk
 }
 
 // mergeUnreachableHostHazards returns the hazards with those that only follow from an unreachable host moved into the text
@@ -165,10 +165,10 @@ func (v planView) decisionDiagnostics() layout.Document {
 func (v planView) hazardDiagnostics(isSelected func(document.Hazard) bool) (diagnostics layout.Document) {
 	key := func(h document.Hazard) string {
 		m := v.hazardMessage(h)
-		return fmt.Sprint(hazardNeedsApproval(v.Plan, h), h.Code, m.maskSubjectIn(m.remedy))
+		return fmt.Sprint(v.NeedsApproval(h), h.Code, m.maskSubjectIn(m.remedy))
 	}
 	for _, group := range words.GroupBy(lists.Filter(v.Hazards, isSelected), key) {
-		code, needsApproval := group[0].Code, hazardNeedsApproval(v.Plan, group[0])
+		code, needsApproval := group[0].Code, v.NeedsApproval(group[0])
 		texts, remedy := mergedTextsAndRemedy(lists.Map(group, v.hazardMessage), needsApproval || v.isReview)
 		if len(texts) == 1 && len(group) > 1 && v.matchesReplacedSourcesExactly(group) {
 			texts[0] = words.AppendSameForNodesSentence(group[0].Text, []string{"all data that is listed as replaced above"})

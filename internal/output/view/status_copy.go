@@ -25,12 +25,22 @@ func statusOfCopy(r *status.Report) layout.Block {
 	if len(c.Masked) > 0 {
 		lines = append(lines, sentence("Masked: %s.", words.List(c.Masked)))
 	}
+	if len(c.Unproven) > 0 {
+		lines = append(lines, sentence("The script has run, but the masking is not proven: %s.", words.List(c.Unproven)))
+	}
 	if len(c.Unmasked) > 0 {
 		lines = append(lines, sentence("Not masked: %s.", words.List(c.Unmasked)))
 	}
-	reach := fmt.Sprintf("Its containers may connect to %s.", egress.Describe(c.AllowOutgoing))
-	if len(c.AllowBypass) > 0 {
-		reach += " Allowed to bypass the seal: " + words.List(c.AllowBypass) + "."
+	return layout.UntitledSection(append(lines, layout.Paragraph{Text: describeReachOfCopy(c)})...)
+}
+
+func describeReachOfCopy(c *status.CopyStatus) string {
+	if !c.IsSealInForce {
+		return "Its containers may be able to connect to more than the copy_of block allows."
 	}
-	return layout.UntitledSection(append(lines, layout.Paragraph{Text: reach})...)
+	text := fmt.Sprintf("Its containers may connect to %s.", egress.Describe(c.AllowOutgoing))
+	if len(c.AllowBypass) > 0 {
+		text += " Allowed to bypass the seal: " + words.List(c.AllowBypass) + "."
+	}
+	return text
 }

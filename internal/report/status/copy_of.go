@@ -14,9 +14,10 @@ import (
 
 // isCopyWithoutSwarm reports whether the cluster is a copy whose hosts are all known to be empty.
 func (in Input) isCopyWithoutSwarm() bool {
-	isUnobserved := func(h state.Host) bool { return h.Looked != state.Present }
-	return in.Config.IsCopy() && !slices.ContainsFunc(in.State.Hosts, isUnobserved) && in.pendingCopyRequest().Create
+	return in.Config.IsCopy() && !slices.ContainsFunc(in.State.Hosts, isUnobservedHost) && in.pendingCopyRequest().Create
 }
+
+func isUnobservedHost(h state.Host) bool { return h.Looked != state.Present }
 
 // pendingCopyRequest returns what a plain apply would do to a copy.
 func (in Input) pendingCopyRequest() plan.CopyRequest {
@@ -38,7 +39,8 @@ func (j *judge) checkCopy() {
 	if j.in.isCopyWithoutSwarm() {
 		return
 	}
-	for _, problem := range plan.SealProblems(j.in.Config, j.in.State) {
+	problems := plan.SealProblems(j.in.Config, j.in.State)
+	for _, problem := range problems {
 		severity := NeedsHand
 		if problem.IsUnknown {
 			severity = CannotTell
@@ -47,6 +49,7 @@ func (j *judge) checkCopy() {
 	}
 	if j.in.State.Swarm != nil {
 		j.r.Copy = describeCopy(j.in)
+		j.r.Copy.IsSealInForce = len(problems) == 0 && !slices.ContainsFunc(j.in.State.Hosts, isUnobservedHost)
 	}
 }
 
@@ -54,14 +57,18 @@ func (j *judge) checkCopy() {
 type CopyStatus struct {
 	// Data lists the applications whose last restore is recorded, by name.
 	Data []CopiedApplication `json:"data"`
-	// Masked names the running database servers whose data went through their current scripts.
+	// Masked names the running database servers whose data went through their current scripts, with a proof.
 	Masked []string `json:"masked"`
+	// Unproven names those whose data went through their current scripts, but whose masking is not proven.
+	Unproven []string `json:"unproven"`
 	// Unmasked names all other running database servers.
 	Unmasked []string `json:"unmasked"`
 	// AllowOutgoing has the declared destinations. A finding reports a host whose seal differs.
 	AllowOutgoing []string `json:"allow_outgoing"`
 	// AllowBypass has the workloads that may bypass the seal.
 	AllowBypass []string `json:"allow_bypass"`
+	// IsSealInForce reports that every host is known to enforce those two lists.
+	IsSealInForce bool `json:"is_seal_in_force"`
 }
 
 // CopiedApplication tells where the data of a copy's application are from.
@@ -74,8 +81,8 @@ type CopiedApplication struct {
 func describeCopy(in Input) *CopyStatus {
 	data, declared := plan.DescribeCopiedData(in.Config, in.State), in.Config.Cluster.CopyOf
 	nonNil := func(list []string) []string { return append([]string{}, list...) }
-	c := &CopyStatus{Data: []CopiedApplication{}, Masked: nonNil(data.Masked), Unmasked: nonNil(data.Unmasked),
-		AllowOutgoing: nonNil(declared.AllowOutgoing), AllowBypass: nonNil(declared.AllowBypass)}
+	c := &CopyStatus{Data: []CopiedApplication{}, Masked: nonNil(data.Masked), Unproven: nonNil(data.Unproven),
+		Unmasked: nonNil(data.Unmasked), AllowOutgoing: nonNil(declared.AllowOutgoing), AllowBypass: nonNil(declared.AllowBypass)}
 	for _, name := range slices.Sorted(maps.Keys(data.BackupByApplication)) {
 		id := data.BackupByApplication[name]
 		if at, err := time.Parse(state.IDTime, strings.Split(id, "-")[0]); err == nil {

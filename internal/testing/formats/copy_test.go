@@ -38,3 +38,14 @@ func TestThePlanAndTheRecordOfASealedCopyAreRead(t *testing.T) {
 	expectEqual(t, "the databases", steps[1].DataRestore.PreparedDatabases(), []string{"shop_db"})
 	expectEqual(t, "the approvals", len(document.CodesNeedingApproval(&stored.Plan)), 0)
 }
+
+func TestTheProofsAndTheFormerDataOfACopyAreRead(t *testing.T) {
+	stored := decode[struct {
+		Applied state.Applied
+		Step    document.Step
+	}](t, readFile(t, testdata, "copy", "proven.json"))
+	const restore = "20270110T040000Z-a1b2c3.volume.shop_db"
+	expectEqual(t, "the proofs", stored.Applied.MaskingProofs, map[string]string{"shop_db": restore})
+	expectEqual(t, "the former data", stored.Step.Former,
+		document.FormerData{Paths: []string{"/srv/db.requeen-earlier"}, Restores: []string{restore}})
+}

@@ -35,7 +35,7 @@ func TestACopyIsSealedBeforeAnythingStarts(t *testing.T) {
 		c.OverrideSeal(copyHost, false)
 		c.hasText(c.onCopy(0, "apply", "-auto-approve"), "each other, and nothing else")
 		c.hasStartedNothingUnsealed()
-		c.hasText(c.onCopy(0, "status"), "The data of shop is from backup", "Not masked: shop.")
+		c.hasText(c.onCopy(0, "status"), "The data of shop is from backup", "Not masked: shop.", "and nothing else")
 
 		c.OverrideSeal(copyHost, true)
 		c.hasText(c.onCopy(2, "status"), diag.CopyNotSealed)
@@ -50,7 +50,10 @@ func TestAnExistingCopyIsSealedByItsNextApply(t *testing.T) {
 		c.onCopy(0, "apply", "-auto-approve")
 		task := c.shopOn(copyHost)
 		c.RemoveSeal(copyHost)
-		c.hasText(c.onCopy(2, "status"), "m1 is not sealed")
+		unsealed := c.onCopy(2, "status")
+		if c.hasText(unsealed, "m1 is not sealed"); strings.Contains(unsealed, "and nothing else") {
+			c.t.Errorf("status claims a seal:\n%s", unsealed)
+		}
 		c.hasText(c.onCopy(0, "apply", "-auto-approve"), "seal of m1")
 		for _, allowed := range []string{"10.0.0.25:587", "*"} {
 			c.declares(`allow_outgoing = ["` + allowed + `"]`)

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -195,6 +196,52 @@ func TestResolve(t *testing.T) {
 		}
 		if got := plan.ResolveCopyRequest(cfg, c.observed, c.asked); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}
+
+func TestARefreshShowsWhatItDeletes(t *testing.T) {
+	earlier := state.SetAside{Path: "/srv/a.requeen-r1.a", DataOf: "/srv/a", Restore: "r1.a"}
+	foreign := state.SetAside{Path: "/srv/b.requeen-r1.b", DataOf: "/srv/b", Restore: "r1.b", Cluster: "another"}
+	p := plantest.BadRelease(t, "application.shop", "", func(in *plan.Input) {
+		makeCopy(in)
+		earlier.Cluster = in.Config.Cluster.Name
+		in.State.Host("w1").SetAsides = []state.SetAside{earlier, foreign}
+	})
+	s := p.Steps[len(p.Steps)-1]
+	if s.Risk != document.Deletes || !strings.Contains(s.Notice, earlier.Path) || !strings.Contains(s.Notice, "volume.shop_files") {
+		t.Errorf("the step %s has the risk %s, and says %q", s.Kind, s.Risk, s.Notice)
+	}
+	own := state.SetAside{Restore: p.Rollback.ID + "." + state.SourceKeyOnHost("volume.shop_files")}
+	later := state.SetAside{Path: "/srv/a.requeen-r9.a", Restore: "r9.a"}
+	if f := s.Former; !f.Includes(earlier) || !f.Includes(own) || f.Includes(foreign) || f.Includes(later) {
+		t.Errorf("the step deletes %+v", f)
+	}
+}
+
+func TestOnlyAProofOfTheCurrentDataCountsAsMasked(t *testing.T) {
+	cfg := &schema.Config{Cluster: schema.Cluster{CopyOf: &schema.CopyOf{SQL: map[string]string{"db": "select 1"}}}}
+	for name, c := range map[string]struct {
+		proof    string
+		onHost   state.HostRestore
+		isMasked bool
+	}{
+		"no proof":            {"", state.HostRestore{ID: "r1.db", Phase: state.RestoreDone}, false},
+		"proven":              {"r1.db", state.HostRestore{ID: "r1.db", Phase: state.RestoreDone}, true},
+		"replaced since":      {"r1.db", state.HostRestore{ID: "r2.db", Phase: state.RestoreDone}, false},
+		"a refresh failed":    {"r1.db", state.HostRestore{ID: "r2.db", Phase: state.RestoreUnpacked}, true},
+		"other data replaced": {"r1.db", state.HostRestore{ID: "r2.files", Phase: state.RestoreDone}, true},
+	} {
+		st := &state.State{
+			Swarm: &state.Swarm{Applications: []state.Application{{Name: "db", CopiedWith: cfg.Cluster.CopyOf.Digest()}}},
+			Hosts: []state.Host{{DataRestores: []state.HostRestore{c.onHost}, Storage: &state.Storage{
+				Containers: []state.LocalContainer{{ID: "c1", Service: "db"}}, Databases: []state.LocalDatabase{{Container: "c1"}},
+			}}},
+		}
+		st.Swarm.Record.Applied.MaskingProofs = map[string]string{"db": c.proof}
+		got := plan.DescribeCopiedData(cfg, st)
+		if (len(got.Masked) == 1) != c.isMasked || (len(got.Unproven) == 1) == c.isMasked {
+			t.Errorf("%s: %+v", name, got)
 		}
 	}
 }

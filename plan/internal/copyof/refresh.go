@@ -7,6 +7,8 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
@@ -32,13 +34,32 @@ func (p planner) discardFormerData() {
 		}
 	}
 	for _, n := range p.Cluster.Membership.Nodes {
-		mayReplace := slices.ContainsFunc(replacing, func(s document.Step) bool { return s.Node == n.Declared.Name })
-		if mayReplace || len(n.Host.ReplacedData(p.Plan.Cluster)) > 0 {
-			p.AddNodeStep(n, document.Step{
-				Kind: document.DeleteFormer, Risk: document.Safe, TimeoutSeconds: draft.Seconds(deletionTimeout),
-				Reason: "Deletes the data that the restores of this copy have set aside on " + n.Declared.Name + ".",
-			})
+		p.addDeletionStep(n, lists.Filter(replacing, func(s document.Step) bool { return s.Node == n.Declared.Name }))
+	}
+}
+
+// addDeletionStep deletes what some steps set aside on a node, and what the copy's earlier restores have left there.
+func (p planner) addDeletionStep(n *cluster.Node, replacing []document.Step) {
+	var former document.FormerData
+	var sources, parts []string
+	for _, s := range replacing {
+		former.Restores = append(former.Restores, s.DataRestore.IDOnHost())
+		sources = append(sources, s.DataRestore.Kind+"."+s.DataRestore.Name)
+	}
+	for _, a := range n.Host.SetAsides {
+		if a.IsReplacedDataOf(p.Plan.Cluster) {
+			former.Paths = append(former.Paths, a.Path)
 		}
+	}
+	if len(sources) > 0 {
+		parts = append(parts, "Deletes the data that this plan replaces in "+words.List(sources)+".")
+	}
+	if len(former.Paths) > 0 {
+		parts = append(parts, "Deletes what earlier restores have set aside: "+words.List(former.Paths)+".")
+	}
+	if text := strings.Join(parts, " "); text != "" {
+		p.AddNodeStep(n, document.Step{Kind: document.DeleteFormer, Risk: document.Deletes, Former: former,
+			Reason: text, Notice: text, TimeoutSeconds: draft.Seconds(deletionTimeout)})
 	}
 }
 

@@ -50,9 +50,16 @@ func SealProblems(copyOf *schema.CopyOf, st *state.State) (problems []SealProble
 	return problems
 }
 
-// RunningDatabases returns the sorted names of the running servers whose data went through their current scripts, and
-// those of all others.
-func RunningDatabases(copyOf *schema.CopyOf, st *state.State) (masked, unmasked []string) {
+// Databases has the sorted names of a copy's running database servers.
+type Databases struct {
+	// Masked and Unproven went through their current scripts, with and without a proof of the masking.
+	Masked, Unproven []string
+	Unmasked         []string
+}
+
+// RunningDatabases tells which of the running servers are masked.
+func RunningDatabases(copyOf *schema.CopyOf, st *state.State) Databases {
+	var masked, unproven, unmasked []string
 	outdated := outdatedApplications(copyOf, st)
 	for _, h := range lists.Filter(st.Hosts, func(h state.Host) bool { return h.Storage != nil }) {
 		for _, db := range h.Storage.Databases {
@@ -61,14 +68,29 @@ func RunningDatabases(copyOf *schema.CopyOf, st *state.State) (masked, unmasked 
 			if c.Service != "" {
 				name = c.Service
 			}
-			if copyOf.SQL[name] != "" && isSelected(copyOf, c.Application()) && !slices.Contains(outdated, c.Application()) {
-				masked = append(masked, name)
-			} else if name != "" {
+			hasCurrentSettings := isSelected(copyOf, c.Application()) && !slices.Contains(outdated, c.Application())
+			switch {
+			case name == "":
+			case copyOf.SQL[name] == "" || !hasCurrentSettings:
 				unmasked = append(unmasked, name)
+			case isMaskingProven(st, name):
+				masked = append(masked, name)
+			default:
+				unproven = append(unproven, name)
 			}
 		}
 	}
-	return lists.SortedUnique(masked), lists.SortedUnique(unmasked)
+	return Databases{lists.SortedUnique(masked), lists.SortedUnique(unproven), lists.SortedUnique(unmasked)}
+}
+
+// isMaskingProven reports whether a proof is recorded for the server's current data. A run that is killed may have
+// replaced the data without updating the record.
+func isMaskingProven(st *state.State, server string) bool {
+	id := st.Swarm.Record.Applied.MaskingProofs[server]
+	hasNewerData := func(h state.Host) bool {
+		return slices.ContainsFunc(h.DataRestores, func(r state.HostRestore) bool { return r.Supersedes(id) })
+	}
+	return id != "" && !slices.ContainsFunc(st.Hosts, hasNewerData)
 }
 
 // DataOrigins returns the ID of the backup from which each existing application was last restored, where that is recorded.

@@ -50,7 +50,7 @@ func (r Recorder) MarkApplyBegunOrFinished(applied *state.Applied, p *document.P
 		applied.ConfigSHA256 = p.ConfigSHA256
 	default:
 		*applied = state.Applied{ConfigSHA256: p.ConfigSHA256, Generation: applied.Generation + 1, At: r.Workspace.Now().UTC(),
-			CopiedWith: applied.CopiedWith, CopiedFrom: applied.CopiedFrom}
+			CopiedWith: applied.CopiedWith, CopiedFrom: applied.CopiedFrom, MaskingProofs: applied.MaskingProofs}
 	}
 	if copyOf := r.Workspace.Config().Cluster.CopyOf; copyOf != nil && p.Rollback != nil {
 		recordCopiedApplications(applied, p.Rollback, copyOf.Digest(), isFinished)

@@ -3,7 +3,9 @@ package recording
 import (
 	"cmp"
 	"maps"
+	"slices"
 
+	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -23,6 +25,18 @@ func recordCopiedApplications(applied *state.Applied, restore *document.Rollback
 	}
 }
 
+// RecordMaskingProofs replaces the proofs of the databases that a run has restored.
+func RecordMaskingProofs(applied *state.Applied, run apply.Result) {
+	for _, s := range run.RestoredSteps {
+		for _, server := range s.DataRestore.PreparedDatabases() {
+			applied.MaskingProofs = withEntry(applied.MaskingProofs, server, s.DataRestore.IDOnHost())
+			if !slices.Contains(run.ProvenMasked, server) {
+				delete(applied.MaskingProofs, server)
+			}
+		}
+	}
+}
+
 // RecordLabelsOfCopy saves the digests in the labels of a copy's services, because a deployment removes those labels.
 func RecordLabelsOfCopy(applied *state.Applied, observed *state.State) {
 	if observed.Swarm == nil {
@@ -36,9 +50,9 @@ func RecordLabelsOfCopy(applied *state.Applied, observed *state.State) {
 }
 
 // withEntry returns a new map, because the observation and the record's former version may share the old one.
-func withEntry(entries map[string]string, application, value string) map[string]string {
+func withEntry(entries map[string]string, name, value string) map[string]string {
 	changed := map[string]string{}
 	maps.Copy(changed, entries)
-	changed[application] = value
+	changed[name] = value
 	return changed
 }
