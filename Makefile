@@ -10,7 +10,8 @@ BIN     := bin/requeen
 PREFIX  ?= /usr/local
 # The hosts' architectures, for which make install builds the program too. HOSTS= leaves that out.
 HOSTS   ?= amd64 arm64
-OTHERS   = $(filter-out $(shell $(GO) env GOOS)-$(shell $(GO) env GOARCH),$(HOSTS:%=linux-%))
+NATIVE   = $(filter linux-%,$(shell $(GO) env GOOS)-$(shell $(GO) env GOARCH))
+OTHERS   = $(filter-out $(NATIVE),$(HOSTS:%=linux-%))
 # Where shells look for completion. Debian's zsh has a directory of its own below /usr. Below /usr/local fish
 # looks only if XDG_DATA_DIRS names that; the administrator's directory is always read.
 BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
@@ -20,13 +21,17 @@ FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(P
 .PHONY: build helpers package man install demo recording bench fmt clean go-version tools lab-tools chromium
 .PHONY: test unit simulate scripts enumerations race lint lint-tools browser-test test-lab torture
 
-BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '$(LDFLAGS)'
+# requeen is linked with the digests of the small programs for hosts, so those are built first.
+SMALL = $(NATIVE)
+install helpers: SMALL = $(NATIVE) $(OTHERS)
+BUILD_SMALL = digests=$$(GO='$(GO)' internal/packaging/host-programs.sh $(dir $(BIN)) $(SMALL))
+BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags "$(LDFLAGS) $$digests"
 build: go-version
-	$(BUILD) -o $(BIN) ./cmd/requeen
+	$(BUILD_SMALL) && $(BUILD) -o $(BIN) ./cmd/requeen
 
 # The programs for hosts of other systems than this machine's, beside its own.
-helpers: go-version
-	for other in $(OTHERS); do GOOS=linux GOARCH=$${other#*-} $(BUILD) -o $(BIN)-$$other ./cmd/requeen || exit; done
+helpers: build
+	$(BUILD_SMALL) && for other in $(OTHERS); do GOOS=linux GOARCH=$${other#*-} $(BUILD) -o $(BIN)-$$other ./cmd/requeen || exit; done
 
 # What people install, in dist/: see internal/packaging/build.sh.
 package: go-version
@@ -37,9 +42,10 @@ man: build
 
 # The program, its man pages, and the completion of bash, zsh and fish. Everybody may read them, whatever root's umask.
 READABLE := umask 022;
-install: build helpers
+install: helpers
 	install -D -m 755 $(BIN) $(DESTDIR)$(PREFIX)/bin/requeen
-	rm -f $(DESTDIR)$(PREFIX)/lib/requeen/requeen-linux-*
+	rm -f $(DESTDIR)$(PREFIX)/lib/requeen/requeen-{,host-}linux-*
+	for small in $(SMALL:%=requeen-host-%); do install -D -m 755 $(dir $(BIN))$$small $(DESTDIR)$(PREFIX)/lib/requeen/$$small || exit; done
 	for other in $(OTHERS); do install -D -m 755 $(BIN)-$$other $(DESTDIR)$(PREFIX)/lib/requeen/requeen-$$other || exit; done
 	$(READABLE) $(BIN) man -out $(DESTDIR)$(PREFIX)/share/man/man1
 	@$(READABLE) mkdir -p $(dir $(DESTDIR)$(BASH_COMPLETION) $(DESTDIR)$(ZSH_COMPLETION))

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -41,9 +42,11 @@ func TestInstallPutsCompletionWhereShellsLook(t *testing.T) {
 func TestInstalledFilesCanBeRead(t *testing.T) {
 	dir := t.TempDir()
 	for name, script := range map[string]string{
-		"go":                  `case $* in "env GOOS") echo linux ;; "env GOARCH") echo amd64 ;; env*) echo go99.0 ;; esac`,
-		"requeen-linux-arm64": "",
-		"requeen":             "[ \"$1\" != man ] || { mkdir -p \"$3\" && echo page >\"$3/requeen.1\"; }",
+		"go":                       `case $* in "env GOOS") echo linux ;; "env GOARCH") echo amd64 ;; env*) echo go99.0 ;; esac`,
+		"requeen-linux-arm64":      "",
+		"requeen-host-linux-amd64": "",
+		"requeen-host-linux-arm64": "",
+		"requeen":                  "[ \"$1\" != man ] || { mkdir -p \"$3\" && echo page >\"$3/requeen.1\"; }",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755); err != nil {
 			t.Fatal(err)
@@ -54,7 +57,8 @@ func TestInstalledFilesCanBeRead(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if others, _ := filepath.Glob(staged + "/usr/local/lib/requeen/*"); len(others) != 1 || filepath.Base(others[0]) != "requeen-linux-arm64" {
+	others, _ := fs.Glob(os.DirFS(staged+"/usr/local/lib/requeen"), "*")
+	if strings.Join(others, " ") != "requeen-host-linux-amd64 requeen-host-linux-arm64 requeen-linux-arm64" {
 		t.Errorf("the programs for other hosts are %q", others)
 	}
 	files := 0

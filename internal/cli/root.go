@@ -28,10 +28,9 @@ import (
 	statuscommand "github.com/requeen/requeen/internal/command/status"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
-	"github.com/requeen/requeen/internal/repository/archive"
-	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/internal/world/hostprogram"
 	"github.com/requeen/requeen/internal/world/privatedir"
 )
 
@@ -42,15 +41,7 @@ func Main(linkedVersion string) {
 	log.SetOutput(io.Discard) // libraries log the errors that they also return
 	RunIsolatedPlanIfAsked()
 	privatedir.RunJanitorIfAsked()
-	if slices.Equal(os.Args[1:], []string{"host-helper", "stream"}) {
-		os.Exit(reach.RunStreamHelper(os.Stdin, os.Stdout, os.Stderr))
-	}
-	if len(os.Args) == 4 && slices.Equal(os.Args[1:3], []string{"host-helper", "read"}) {
-		os.Exit(reach.RunReadHelper(os.Args[3], os.Stdin, os.Stdout, os.Stderr))
-	}
-	if len(os.Args) > 1 && os.Args[1] == "host-helper" {
-		os.Exit(host.RunHelper(os.Args[2:], archive.DecompressWithin, os.Stdin, os.Stdout))
-	}
+	hostprogram.RunIfAsked()
 	status := run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	ssh.RemoveSubsystemSockets()
 	os.Exit(status)

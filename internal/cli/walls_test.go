@@ -31,7 +31,7 @@ var walls = map[string]string{
 	"output":      "state /schema cluster rules report /plan /apply/ports",
 	"command":     "state /schema application cluster rules /plan report /apply runfiles repository world output",
 	"cli":         "state /schema cluster rules/review /plan report /apply repository world output command lab /docs",
-	"/cmd":        "cli",
+	"/cmd":        "cli world/hostprogram",
 }
 
 // mostEntries bounds the listing of internal, which is to show the design.
@@ -107,6 +107,28 @@ func TestWalls(t *testing.T) {
 	entries, err := os.ReadDir("..")
 	if err != nil || len(entries) > mostEntries {
 		t.Errorf("internal has %d entries; put a new package into a wing (%v)", len(entries), err)
+	}
+}
+
+// hostProgramDoors are the doors that requeen-host may reach. Importing another adds megabytes to every upload, even if
+// nothing calls it. HCL comes with the types of schema.
+var hostProgramDoors = []string{"internal/world/engine", "internal/repository", "internal/repository/archive",
+	"internal/repository/encryption", "schema"}
+
+func TestTheHostProgramImportsNoLargeVendor(t *testing.T) {
+	config := &packages.Config{Mode: packages.NeedName | packages.NeedImports | packages.NeedDeps, BuildFlags: []string{"-tags=hostprogram"}}
+	pkgs, err := packages.Load(config, module+"cmd/requeen-host")
+	if err != nil || packages.PrintErrors(pkgs) > 0 {
+		t.Fatal("requeen-host can't be loaded:", err)
+	}
+	for p := range packages.Postorder(pkgs) {
+		for path := range p.Imports {
+			for door, owner := range doors {
+				if strings.HasPrefix(p.PkgPath, module) && strings.HasPrefix(path, door) && !slices.Contains(hostProgramDoors, owner) {
+					t.Errorf("requeen-host reaches %s through %s", path, p.PkgPath)
+				}
+			}
+		}
 	}
 }
 

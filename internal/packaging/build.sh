@@ -21,7 +21,9 @@ mkdir -p "$share/man1" "$work/tools"
 GOBIN=$PWD/$work/tools GOFLAGS= go install "$nfpm"
 GOBIN=$PWD/$work/tools GOFLAGS= go install "$cyclonedx"
 
-hosts="amd64 arm64" # every package and archive has a program for these
+hosts="amd64 arm64" # every package and archive has programs for these
+# shellcheck disable=SC2046,SC2086 # a list
+ldflags+=" $(internal/packaging/host-programs.sh "$work" $(printf 'linux-%s ' $hosts))"
 
 build() { # SYSTEM ARCHITECTURE
 	[ ! -e "$work/$1-$2/requeen" ] || return 0
@@ -46,6 +48,7 @@ pack() { # SYSTEM ARCHITECTURE
 for target in ${TARGETS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64}; do
 	system=${target%/*} arch=${target#*/}
 	build "$system" "$arch"
+	cp "$work"/requeen-host-linux-* "$work/$system-$arch/"
 	for other in $hosts; do
 		[ "linux/$other" != "$target" ] || continue
 		build linux "$other"

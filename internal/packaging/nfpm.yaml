@@ -33,6 +33,10 @@ contents:
     dst: /usr/lib/requeen/
     file_info: { mode: 0755 }
     expand: true
+  - src: dist/build/linux-${ARCH}/requeen-host-linux-*
+    dst: /usr/lib/requeen/
+    file_info: { mode: 0755 }
+    expand: true
   - src: dist/build/share/man1/*.1.gz
     dst: /usr/share/man/man1/
   - src: dist/build/share/requeen.bash

@@ -11,6 +11,7 @@
 //     resource limits.
 //   - helper provides the Go programs that run on a host. They find changed files, and build a restored tree next to
 //     the directory that it replaces.
+//   - hostprogram is the entry point of the code on hosts, for both requeen and the smaller requeen-host.
 //   - raftdir reads and prepares a swarm directory and its raft log.
 //   - swarmobjects interprets the specs of a swarm, in the types of Docker's API.
 //   - clusterlock implements the lock that is stored in the swarm.

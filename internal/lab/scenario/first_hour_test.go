@@ -45,6 +45,9 @@ func TestFirstHour(t *testing.T) {
 	s.prints(s.does("status", "-all"), "can be deleted from the server (the bucket keeps no versions)")
 	s.does("backup", "remove", "-force", "-auto-approve", s.backups()[0].ID) // else the night would find a fresh one
 	s.on("m1", startNight)
+	if whole := s.on("w1", "find /var/lib/requeen -maxdepth 1 -name 'helper-*' -size +30M"); whole != "" {
+		t.Errorf("a host without a schedule has got the whole program: %s", whole)
+	}
 	night := s.on("m1", "journalctl --sync; journalctl -o cat _TRANSPORT=stdout -u 'requeen-schedule-*'")
 	t.Log(night)
 	s.prints(result{stdout: night}, "Stored backup "+s.backups()[0].ID, "All steps are done")

@@ -36,11 +36,12 @@ func TestPackage(t *testing.T) {
 		}
 	}
 	other := map[string]string{"amd64": "arm64", "arm64": "amd64"}[runtime.GOARCH]
-	if out := s.on("m1", "find /usr/lib/requeen -type f -perm 755"); out != "/usr/lib/requeen/requeen-linux-"+other {
+	if out := s.on("m1", "find /usr/lib/requeen -type f -perm 755 -printf '%f\\n' | sort | xargs"); out !=
+		"requeen-host-linux-amd64 requeen-host-linux-arm64 requeen-linux-"+other {
 		t.Errorf("the package's programs for other hosts are %q", out)
 	}
-	if out, err := exec.Command("sh", "-c", `tar -tzf "$0"/dist/*.tar.gz | grep -E '/requeen(-linux-.*)?$'`, clone).Output(); err != nil ||
-		len(strings.Fields(string(out))) != 2 || !strings.Contains(string(out), "/requeen-linux-"+other) {
+	if out, err := exec.Command("sh", "-c", `tar -tzf "$0"/dist/*.tar.gz | grep -E '/requeen((-host)?-linux-.*)?$'`, clone).Output(); err != nil ||
+		len(strings.Fields(string(out))) != 4 || !strings.Contains(string(out), "/requeen-linux-"+other) {
 		t.Errorf("the archive's programs are %q: %v", out, err)
 	}
 	if out := s.on("m1", "dpkg-query -W -f '${Recommends}' requeen"); !strings.Contains(out, "ca-certificates") {

@@ -3,6 +3,8 @@
 package scenario
 
 import (
+	"os/exec"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -17,6 +19,8 @@ const stoppedScript = `docker node update --label-add db=1 w1 &&
 // TestEveryNodeIsStopped stops a manager and its worker. One apply starts both, and answers for the service and its data.
 func TestEveryNodeIsStopped(t *testing.T) {
 	s := &shop{swarm: newSwarm(t, lab.Options{Name: "stopped", Suite: "sid", Managers: 1, Workers: 1}), manager: "m1", worker: "w1"}
+	s.program = filepath.Join(t.TempDir(), "requeen") // without requeen-host beside it, as after go install
+	must(t, exec.Command("install", program, s.program).Run())
 	must(t, s.lab.DeployBox(s.ctx, func(line string) { t.Log(line) }))
 	s.on("m1", stoppedScript)
 	const readData = "docker exec $(docker ps -qf name=db) cat /data/born"
@@ -24,6 +28,7 @@ func TestEveryNodeIsStopped(t *testing.T) {
 	s.does("init", "-name", s.lab.Name(), "-out", "written", "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
 	s.applies(0)
+	s.on("w1", "/var/lib/requeen/helper-???????????? version")
 
 	s.on("w1", stopEngine)
 	s.eventually(time.Minute, "db to be pending", func() (bool, error) {

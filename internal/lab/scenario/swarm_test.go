@@ -42,9 +42,9 @@ func TestMain(m *testing.M) {
 		}
 		defer os.RemoveAll(dir)
 		program = filepath.Join(dir, "requeen")
-		build := exec.Command("go", "build", "-tags", "lab", "-ldflags", "-s -w", "-o", program, "github.com/requeen/requeen/cmd/requeen")
-		build.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := build.CombinedOutput(); err != nil {
+		const script = `digests=$(../../packaging/host-programs.sh "${0%/*}" "linux-$(go env GOARCH)") &&
+			CGO_ENABLED=0 go build -tags lab -ldflags "-s -w $digests" -o "$0" github.com/requeen/requeen/cmd/requeen`
+		if out, err := exec.Command("sh", "-c", script, program).CombinedOutput(); err != nil {
 			fmt.Fprintf(os.Stderr, "building requeen: %v\n%s", err, out)
 			return 1
 		}

@@ -1,13 +1,9 @@
 package placement
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
-
-	"github.com/moby/swarmkit/v2/api"
-	"github.com/moby/swarmkit/v2/manager/constraint"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -19,8 +15,13 @@ type Constraint struct {
 	Key, Value       string
 	IsEqualsOperator bool // true for the operator ==, and false for !=
 
-	parsed []constraint.Constraint
+	parsed []swarmkitConstraint
 }
+
+const (
+	nodeLabelPrefix   = "node.labels."
+	engineLabelPrefix = "engine.labels."
+)
 
 // parsedConstraintCache maps the text of each constraint to its parsed Constraint, because one plan matches the same
 // constraints thousands of times.
@@ -32,28 +33,9 @@ func Parse(text string) Constraint {
 		c, _ := known.(Constraint)
 		return c
 	}
-	var c Constraint
-	if parsed, err := constraint.Parse([]string{text}); err == nil {
-		fields := reflect.ValueOf(parsed[0]) // swarmkit does not export the fields
-		c = Constraint{
-			Key:    normalizeKey(fields.FieldByName("key").String()),
-			Value:  fields.FieldByName("exp").String(),
-			parsed: parsed,
-		}
-		c.IsEqualsOperator = parsed[0].Match(c.Value)
-	}
+	c := parseWithSwarmkit(text)
 	parsedConstraintCache.Store(text, c)
 	return c
-}
-
-func normalizeKey(key string) string {
-	lower := strings.ToLower(key)
-	for _, prefix := range []string{constraint.NodeLabelPrefix, constraint.EngineLabelPrefix} {
-		if strings.HasPrefix(lower, prefix) {
-			return prefix + key[len(prefix):]
-		}
-	}
-	return lower
 }
 
 // Operator returns == or !=.
@@ -66,7 +48,7 @@ func (c Constraint) Operator() string {
 
 // NodeLabelKey returns the name of the node label that the constraint tests, or "" if the constraint tests something else.
 func (c Constraint) NodeLabelKey() string {
-	if name, isOnLabel := strings.CutPrefix(c.Key, constraint.NodeLabelPrefix); isOnLabel {
+	if name, isOnLabel := strings.CutPrefix(c.Key, nodeLabelPrefix); isOnLabel {
 		return name
 	}
 	return ""
@@ -82,7 +64,7 @@ func (c Constraint) TestsNodeIDOrHostname() bool {
 func IsUndecidable(n *state.SwarmNode, text string) bool { return Parse(text).isUndecidable(n) }
 
 func (c Constraint) isUndecidable(n *state.SwarmNode) bool {
-	if label, isOnEngine := strings.CutPrefix(c.Key, constraint.EngineLabelPrefix); isOnEngine {
+	if label, isOnEngine := strings.CutPrefix(c.Key, engineLabelPrefix); isOnEngine {
 		return n.Description == nil || n.Description.EngineLabels[label] == state.HiddenLabel
 	}
 	switch c.Key {
@@ -103,29 +85,6 @@ func UnsatisfiedConstraints(n *state.SwarmNode, constraints []string) (list []st
 		}
 	}
 	return list
-}
-
-func (c Constraint) matches(n *state.SwarmNode) bool {
-	switch c.Key { // the most frequent keys need no copy of the node
-	case "node.id":
-		return c.parsed[0].Match(n.ID)
-	case "node.hostname":
-		return c.parsed[0].Match(n.Hostname)
-	}
-	platform, engine := api.Platform{OS: "linux"}, api.EngineDescription{} // requeen supports only Linux hosts
-	if d := n.Description; d != nil {
-		platform, engine.Labels = api.Platform{OS: d.OS, Architecture: d.Architecture}, d.EngineLabels
-	}
-	node := api.Node{
-		ID:          n.ID,
-		Spec:        api.NodeSpec{Annotations: api.Annotations{Labels: n.Labels}},
-		Status:      api.NodeStatus{Addr: n.Addr},
-		Description: &api.NodeDescription{Hostname: n.Hostname, Platform: &platform, Engine: &engine},
-	}
-	if n.Role == state.RoleManager {
-		node.Role = api.NodeRoleManager
-	}
-	return constraint.NodeMatches(c.parsed, &node)
 }
 
 // AnyOtherNodeSatisfies reports whether any node other than nodeID satisfies the constraints. Nodes that are down or drained

@@ -1,3 +1,5 @@
+//go:build !hostprogram
+
 package placement
 
 import (

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moby/swarmkit/v2/manager/scheduler"
-
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
@@ -40,16 +38,7 @@ func NeededPlugins(a *state.Application) (list []Plugin) {
 // MissingPlugins returns the plugins of a service that a node is known to lack. d is nil if the node's description was
 // not observed.
 func MissingPlugins(a *state.Application, d *state.NodeDescription) []Plugin {
-	return lists.Filter(NeededPlugins(a), func(p Plugin) bool {
-		needsOnlyThis := &state.Application{Demands: state.Demands{Plugins: map[string][]string{p.Kind: {p.Name}}}}
-		return isMissingPluginRejection(NewTask(needsOnlyThis).CheckPlatformAndPlugins(NewNode(d)))
-	})
-}
-
-// isMissingPluginRejection reports whether a node was rejected because it lacks a plugin.
-func isMissingPluginRejection(r RejectingFilter) bool {
-	_, isPluginFilter := r.(*scheduler.PluginFilter)
-	return isPluginFilter
+	return lists.Filter(NeededPlugins(a), func(p Plugin) bool { return p.isMissingOn(d) })
 }
 
 // ArePluginsKnown reports whether a node's description lists its plugins. It does not before the node has joined.

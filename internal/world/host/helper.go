@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -91,11 +92,13 @@ const hasDigest = `has_digest() { [ "$(openssl dgst -sha256 -r <"$1" 2>/dev/null
 const checkedMark = `mark() { echo "$sum $(date +%F) $(stat -c '%i %s %z' "$f")"; }
 `
 
-// helperLook succeeds if the binary is there. It reads the file once a day, and after any change of it.
+// helperLook prints the host's platform, and succeeds if the binary is there. Otherwise it also prints whether the host
+// has zstd. It reads the file once a day, and after any change of it.
 const helperLook = hasDigest + checkedMark + `dir=$1 sum=$2 name=$3
+printf '\nuname='; uname -sm
 f=$dir/$name-$(printf %.12s "$sum")
 [ -x "$f" ] && read -r checked 2>/dev/null <"$dir/.checked-$name" && [ "$checked" = "$(mark)" ] && exit
-[ -x "$f" ] && has_digest "$f" "$sum" || { command -v zstd; exit 114; }
+[ -x "$f" ] && has_digest "$f" "$sum" || { ! command -v zstd >/dev/null || echo has_zstd=; exit 114; }
 touch "$f" && { mark 2>/dev/null >"$dir/.checked-$name" || :; }`
 
 // helperPut installs a binary from standard input, and removes those of other
@@ -133,9 +136,27 @@ func (h *Host) EnsureHelper(ctx context.Context) (string, error) {
 	}
 	defer release()
 	if h.helperPath == "" {
-		h.helperPath, err = h.ensureHelper(ctx)
+		var helper installedProgram
+		helper, err = h.ensureRequeen(ctx, anyProgram)
+		h.helperPath = helper.path
 	}
 	return h.helperPath, err
+}
+
+// installedProgram is a binary on a host.
+type installedProgram struct{ path, system string }
+
+// ensureWholeProgram is like EnsureHelper, but never chooses requeen-host.
+func (h *Host) ensureWholeProgram(ctx context.Context) (installedProgram, error) {
+	release, err := ssh.Acquire(ctx, h.uploadLock)
+	if err != nil {
+		return installedProgram{}, err
+	}
+	defer release()
+	if h.wholeProgram.path == "" {
+		h.wholeProgram, err = h.ensureRequeen(ctx, wholeProgram)
+	}
+	return h.wholeProgram, err
 }
 
 // presentHelper returns the helper's path if this run has put it on the host, and else "".
@@ -148,46 +169,94 @@ func (h *Host) presentHelper(ctx context.Context) string {
 	return h.helperPath
 }
 
-func (h *Host) ensureHelper(ctx context.Context) (string, error) {
-	said, err := h.platformAndResticFacts(ctx, ssh.Command{Script: `printf '\nuname='; uname -sm`})
-	if err != nil {
-		return "", err
+// ensureRequeen puts the binary for the host's platform there. It guesses that platform, so that a single command can
+// confirm it and find the binary.
+func (h *Host) ensureRequeen(ctx context.Context, need programNeed) (installedProgram, error) {
+	guess := h.pool.helpers.runningPlatform
+	if probe := h.lastProbe.Load(); probe != nil {
+		guess = cmp.Or(systemIn(probe.text), guess)
 	}
-	f, lack := h.pool.helpers.findBinary(goSystem(said["uname"]))
+	f, lack := h.pool.helpers.findBinary(guess, need)
+	seen, err := h.lookForProgram(ctx, f, helperProgram)
+	if err == nil && seen.system != guess {
+		if f, lack = h.pool.helpers.findBinary(seen.system, need); lack == nil {
+			seen, err = h.lookForProgram(ctx, f, helperProgram)
+		}
+	}
+	if err != nil {
+		return installedProgram{}, err
+	}
 	if lack != nil {
 		lack.Node = h.Target().Name
-		return "", lack
+		return installedProgram{}, lack
 	}
-	return h.ensureProgram(ctx, f, helperProgram)
+	if err := h.putProgramIfMissing(ctx, f, helperProgram, seen); err != nil {
+		return installedProgram{}, err
+	}
+	return seen.installedProgram, nil
+}
+
+// systemIn returns the platform in a script's line "uname=…", or "" if there is none.
+func systemIn(output string) string {
+	_, rest, isThere := strings.Cut(output, "\nuname=")
+	if !isThere {
+		return ""
+	}
+	uname, _, _ := strings.Cut(rest, "\n")
+	return goSystem(uname)
 }
 
 // ensureProgram puts a binary on the host unless it is there, and returns its path.
 func (h *Host) ensureProgram(ctx context.Context, f *helperFile, kind programKind) (string, error) {
-	if err := f.load(); err != nil {
-		return "", &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
+	seen, err := h.lookForProgram(ctx, f, kind)
+	if err == nil {
+		err = h.putProgramIfMissing(ctx, f, kind, seen)
 	}
-	dir := h.pool.stateDir()
-	path := fmt.Sprintf("%s/%s-%s", dir, kind.name, f.sum[:12])
-	own, _ := os.Stat(f.path) // nil is the same as no file
-	there, _ := os.Stat(path)
-	if h.Target().Local && os.SameFile(own, there) && os.Chtimes(path, time.Time{}, time.Now()) == nil { // as in a schedule's run
-		return path, nil
-	}
-	zstd, err := h.Output(ctx, ssh.Command{Script: helperLook, Args: []string{dir, f.sum, kind.name}, Root: true})
-	var exit *ssh.ExitError
-	missing := errors.As(err, &exit) && exit.Status == statusHelperWanted
-	if err != nil && !missing {
+	if err != nil {
 		return "", err
 	}
-	if missing {
-		if err := h.putProgram(ctx, dir, f, kind, h.chooseUploadCompression(zstd != "")); err != nil {
-			return "", err
-		}
-	}
-	return path, nil
+	return seen.path, nil
 }
 
-func (h *Host) putProgram(ctx context.Context, dir string, f *helperFile, kind programKind, p uploadCompression) error {
+// programOnHost is the result of helperLook.
+type programOnHost struct {
+	installedProgram
+	isMissing, hasZstd bool
+}
+
+// lookForProgram finds out whether the host has a binary. If f is nil, only the platform in the result is valid.
+func (h *Host) lookForProgram(ctx context.Context, f *helperFile, kind programKind) (seen programOnHost, _ error) {
+	dir, sum := h.pool.stateDir(), ""
+	if f != nil {
+		if err := f.load(); err != nil {
+			return seen, &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
+		}
+		sum, seen.path = f.sum, fmt.Sprintf("%s/%s-%s", dir, kind.name, f.sum[:12])
+		if h.Target().Local && touchIfSameFile(f.path, seen.path) { // as in a schedule's run
+			seen.system = f.have
+			return seen, nil
+		}
+	}
+	said, err := h.Output(ctx, ssh.Command{Script: helperLook, Args: []string{dir, sum, kind.name}, Root: true})
+	seen.system, seen.hasZstd = systemIn(said), strings.Contains(said, "\nhas_zstd=")
+	if exit, hasRun := errors.AsType[*ssh.ExitError](err); hasRun && exit.Status == statusHelperWanted {
+		seen.isMissing, err = true, nil
+	}
+	return seen, err
+}
+
+// touchIfSameFile reports whether two paths are links to one file, and then marks that as used.
+func touchIfSameFile(own, installed string) bool {
+	a, _ := os.Stat(own) // nil is the same as no file
+	b, _ := os.Stat(installed)
+	return os.SameFile(a, b) && os.Chtimes(installed, time.Time{}, time.Now()) == nil
+}
+
+func (h *Host) putProgramIfMissing(ctx context.Context, f *helperFile, kind programKind, seen programOnHost) error {
+	if !seen.isMissing {
+		return nil
+	}
+	dir, p := h.pool.stateDir(), h.chooseUploadCompression(seen.hasZstd)
 	content, err := f.openCompressedForUpload(p)
 	if err != nil {
 		return &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}

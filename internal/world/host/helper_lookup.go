@@ -2,6 +2,7 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"debug/buildinfo"
 	"debug/elf"
 	"errors"
@@ -11,12 +12,30 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 )
 
 // LinkedVersion is the version string that was set at link time, or "" if none was set.
 var LinkedVersion string
+
+// linkedHostProgramDigests lists the SHA-256 digests of the requeen-host binaries that were built together with the
+// running one, separated by commas. internal/packaging/host-programs.sh sets it at link time.
+var linkedHostProgramDigests string
+
+// programNeed says which of the two programs can serve a purpose.
+type programNeed int
+
+const (
+	anyProgram   programNeed = iota // for host-helper, which the small requeen-host runs too
+	wholeProgram                    // for a schedule
+)
+
+type binaryRequest struct {
+	system string
+	need   programNeed
+}
 
 // HelperBinaryFinder finds the requeen binary to upload to a host, for each operating system and architecture. It is safe for
 // concurrent use.
@@ -31,10 +50,20 @@ type HelperBinaryFinder struct {
 	buildInfo *debug.BuildInfo
 	// linkedVersion is the LinkedVersion of the running binary.
 	linkedVersion string
+	// hostProgramDigests are those of linkedHostProgramDigests.
+	hostProgramDigests []string
 
-	mu sync.Mutex
-	// binariesByPlatform caches the binaries by platform.
-	binariesByPlatform map[string]*helperFile
+	mu       sync.Mutex
+	binaries map[binaryRequest]*helperFile // caches what was found
+}
+
+// helperFilesByPath makes all finders share the digest and the compressed forms of a file.
+var helperFilesByPath sync.Map
+
+func helperFileAt(path string) *helperFile {
+	known, _ := helperFilesByPath.LoadOrStore(path, &helperFile{path: path})
+	f, _ := known.(*helperFile)
+	return f
 }
 
 var runningExecutable = sync.OnceValue(func() *helperFile {
@@ -42,12 +71,17 @@ var runningExecutable = sync.OnceValue(func() *helperFile {
 	if resolved, err := filepath.EvalSymlinks(path); err == nil {
 		path = resolved
 	}
-	return &helperFile{path: path}
+	return helperFileAt(path)
 })
 
-// PrecomputeHelperDigest computes the running binary's digest in the background, so that EnsureHelper need not wait for it.
+// PrecomputeHelperDigest computes the digest of the likeliest helper in the background, so that EnsureHelper need not wait.
 func PrecomputeHelperDigest() {
-	go func() { _ = runningExecutable().load() }() // EnsureHelper reports the error.
+	go func() {
+		hs := NewHelperBinaryFinder("")
+		if f, notFound := hs.findBinary(hs.runningPlatform, anyProgram); notFound == nil {
+			_ = f.load() // EnsureHelper reports the error.
+		}
+	}()
 }
 
 // NewHelperBinaryFinder returns a finder of requeen binaries that match the running one. Its argument is the value of RQ_HELPER.
@@ -60,6 +94,7 @@ func NewHelperBinaryFinder(helperPaths string) *HelperBinaryFinder {
 		configuredPathList: helperPaths, runningBinary: runningExecutable(),
 		runningPlatform: runtime.GOOS + "/" + runtime.GOARCH,
 		buildInfo:       build, linkedVersion: LinkedVersion,
+		hostProgramDigests: strings.FieldsFunc(linkedHostProgramDigests, func(r rune) bool { return r == ',' }),
 	}
 }
 
@@ -67,34 +102,45 @@ func NewHelperBinaryFinder(helperPaths string) *HelperBinaryFinder {
 // linux/arm64.
 func helperFileName(system string) string { return "requeen-" + strings.ReplaceAll(system, "/", "-") }
 
+// hostProgramFileName returns the file name of requeen-host for a platform, such as requeen-host-linux-arm64.
+func hostProgramFileName(system string) string { return helperFileName("host/" + system) }
+
 // CheckAvailable returns an error that explains why no requeen binary is available for a platform such as linux/arm64. It returns
 // nil if one is available.
 func (hs *HelperBinaryFinder) CheckAvailable(system string) *HelperError {
-	_, notFound := hs.findBinary(system)
+	_, notFound := hs.findBinary(system, wholeProgram)
 	return notFound
 }
 
-func (hs *HelperBinaryFinder) findBinary(system string) (*helperFile, *HelperError) {
+func (hs *HelperBinaryFinder) findBinary(system string, need programNeed) (*helperFile, *HelperError) {
 	hs.mu.Lock()
 	defer hs.mu.Unlock()
-	if f := hs.binariesByPlatform[system]; f != nil {
+	request := binaryRequest{system, need}
+	if f := hs.binaries[request]; f != nil {
 		return f, nil
 	}
-	f, notFound := hs.searchForBinary(system)
-	if hs.binariesByPlatform == nil {
-		hs.binariesByPlatform = map[string]*helperFile{}
+	f, notFound := hs.searchForBinary(system, need)
+	if hs.binaries == nil {
+		hs.binaries = map[binaryRequest]*helperFile{}
 	}
-	hs.binariesByPlatform[system] = f
+	hs.binaries[request] = f
 	return f, notFound
 }
 
-// searchForBinary returns the first binary for the platform among: the paths in RQ_HELPER, the running binary, and the
-// files next to the running binary or in ../lib/requeen. A file that RQ_HELPER names directly is the operator's choice,
-// so it may be of any version.
-func (hs *HelperBinaryFinder) searchForBinary(system string) (*helperFile, *HelperError) {
+// searchForBinary returns the first binary for the platform among: the paths in RQ_HELPER, requeen-host next to the
+// running binary or in ../lib/requeen, the running binary, and requeen in those two directories. A file that RQ_HELPER
+// names directly is the operator's choice, so it may be of any version.
+func (hs *HelperBinaryFinder) searchForBinary(system string, need programNeed) (*helperFile, *HelperError) {
 	home := filepath.Dir(hs.runningBinary.path)
+	installDirs := []string{home, filepath.Join(home, "..", "lib", "requeen")}
 	notFound := &HelperError{Want: system, Helper: filepath.Join(home, helperFileName(system))}
-	findIn := func(dir string) *helperFile {
+	findSmallIn := func(dirs ...string) *helperFile {
+		if need == wholeProgram {
+			return nil
+		}
+		return hs.findHostProgram(system, dirs)
+	}
+	findWholeIn := func(dir string) *helperFile {
 		path := filepath.Join(dir, helperFileName(system))
 		err := hs.checkVersionAndPlatform(path, system)
 		if err == nil {
@@ -107,25 +153,49 @@ func (hs *HelperBinaryFinder) searchForBinary(system string) (*helperFile, *Help
 	}
 	for _, path := range splitPathList(hs.configuredPathList) {
 		if info, err := os.Stat(path); err == nil && info.IsDir() {
-			if f := findIn(path); f != nil {
+			if f := cmp.Or(findSmallIn(path), findWholeIn(path)); f != nil {
 				return f, nil
 			}
 		} else if have, err := binaryPlatform(path); err != nil {
 			return nil, &HelperError{Want: system, Helper: path, Named: true, Err: err}
-		} else if have == system {
+		} else if have == system && (need == anyProgram || !isHostProgram(path)) {
 			return &helperFile{path: path}, nil
 		}
+	}
+	if f := findSmallIn(installDirs...); f != nil {
+		return f, nil
 	}
 	if system == hs.runningPlatform {
 		return hs.runningBinary, nil
 	}
-	for _, dir := range []string{home, filepath.Join(home, "..", "lib", "requeen")} {
-		if f := findIn(dir); f != nil {
+	for _, dir := range installDirs {
+		if f := findWholeIn(dir); f != nil {
 			return f, nil
 		}
 	}
 	notFound.Have = hs.runningPlatform
 	return nil, notFound
+}
+
+// findHostProgram returns the requeen-host for a platform that was built together with the running binary, or nil. Only
+// the digest proves that: two builds of changed files, or without a checkout, have the same version.
+func (hs *HelperBinaryFinder) findHostProgram(system string, dirs []string) *helperFile {
+	if len(hs.hostProgramDigests) == 0 {
+		return nil
+	}
+	for _, dir := range dirs {
+		f := helperFileAt(filepath.Join(dir, hostProgramFileName(system)))
+		if f.load() == nil && f.have == system && slices.Contains(hs.hostProgramDigests, f.sum) {
+			return f
+		}
+	}
+	return nil
+}
+
+// isHostProgram reports whether a file is a requeen-host, of any version.
+func isHostProgram(path string) bool {
+	build, err := buildinfo.ReadFile(path)
+	return err == nil && strings.HasSuffix(build.Path, "/cmd/requeen-host")
 }
 
 // splitPathList splits a list of paths in the format of PATH. If the whole string names an existing file, it is
@@ -164,6 +234,9 @@ func (hs *HelperBinaryFinder) checkVersionAndPlatform(path, system string) error
 	build, err := buildinfo.ReadFile(path)
 	if err != nil || build.Main.Path != hs.buildInfo.Main.Path {
 		return errors.New("it is not a requeen binary")
+	}
+	if isHostProgram(path) {
+		return errors.New("it is requeen-host, and not the whole program")
 	}
 	if theirs, ours := buildVersion(build), buildVersion(hs.buildInfo); theirs != ours {
 		return fmt.Errorf("it is requeen %s, and this one is %s", theirs, ours)

@@ -2,9 +2,11 @@ package host
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"debug/elf"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"runtime/debug"
 	"strings"
@@ -14,10 +16,15 @@ import (
 // tinyProgram is an ELF header, and what Go notes in a program of the module example.com/requeen.
 func tinyProgram(t *testing.T, machine elf.Machine, version string) string {
 	t.Helper()
+	return tinyCommand(t, machine, version, "requeen")
+}
+
+func tinyCommand(t *testing.T, machine elf.Machine, version, command string) string {
+	t.Helper()
 	const at = 128
 	frame := strings.Repeat("-", 16)
 	notes := append([]byte("\xff Go buildinf:\x08\x02"), make([]byte, 16)...)
-	for _, text := range []string{"go1.26", frame + "mod\texample.com/requeen\t" + version + "\t\n" + frame} {
+	for _, text := range []string{"go1.26", frame + "path\texample.com/requeen/cmd/" + command + "\nmod\texample.com/requeen\t" + version + "\t\n" + frame} {
 		notes = append(binary.AppendUvarint(notes, uint64(len(text))), text...)
 	}
 	var b bytes.Buffer
@@ -74,12 +81,54 @@ func TestHelperLookup(t *testing.T) {
 			}
 			hs := installedIn(dir, strings.ReplaceAll(c.named, "@", dir+"/"))
 			hs.linkedVersion = c.linked
-			switch f, lack := hs.findBinary("linux/" + c.arch); {
+			switch f, lack := hs.findBinary("linux/"+c.arch, anyProgram); {
 			case lack != nil && (c.lack == "" || !strings.Contains(lack.Reason(), c.lack)):
 				t.Errorf("lacks: %s", lack.Reason())
 			case lack == nil && f.path != filepath.Join(dir, c.found):
 				t.Errorf("found %s", f.path)
 			}
 		})
+	}
+}
+
+func digestOf(content string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(content))) }
+
+func TestOnlyTheHostProgramOfTheSameBuildIsPreferred(t *testing.T) {
+	small, arm := tinyCommand(t, elf.EM_X86_64, "v1.2.0", "requeen-host"), tinyCommand(t, elf.EM_AARCH64, "v1.2.0", "requeen-host")
+	const running, beside, lib = "bin/requeen", "bin/requeen-host-linux-amd64", "lib/requeen/requeen-host-linux-amd64"
+	type files = map[string]string
+	for name, c := range map[string]struct {
+		files         files
+		named, helper string
+		isUnlinked    bool
+	}{
+		"beside":                       {files: files{beside: small}, helper: beside},
+		"none":                         {helper: running},
+		"other code of that version":   {files: files{beside: small + "changed"}, helper: running},
+		"other code is passed over":    {files: files{beside: small + "changed", lib: small}, helper: lib},
+		"misnamed":                     {files: files{beside: arm}, helper: running},
+		"after go install":             {files: files{beside: small}, isUnlinked: true, helper: running},
+		"in a directory of RQ_HELPER":  {files: files{"d/requeen-host-linux-amd64": small}, named: "d", helper: "d/requeen-host-linux-amd64"},
+		"named, but not for schedules": {files: files{"x": small}, named: "x", helper: "x"},
+		"under the name of the whole":  {files: files{"d/requeen-linux-amd64": small}, named: "d", helper: running},
+	} {
+		dir := t.TempDir()
+		for path, content := range c.files {
+			write(t, filepath.Join(dir, path), content, 0o755)
+		}
+		hs := installedIn(dir, "")
+		if c.named != "" {
+			hs.configuredPathList = filepath.Join(dir, c.named)
+		}
+		if !c.isUnlinked {
+			hs.hostProgramDigests = []string{digestOf(arm), digestOf(small)}
+		}
+		for need, want := range map[programNeed]string{anyProgram: c.helper, wholeProgram: running} {
+			if f, lack := hs.findBinary("linux/amd64", need); lack != nil {
+				t.Errorf("%s: %v", name, lack)
+			} else if f.path != filepath.Join(dir, want) {
+				t.Errorf("%s: found %s, want %s", name, f.path, want)
+			}
+		}
 	}
 }

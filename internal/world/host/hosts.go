@@ -58,6 +58,8 @@ type Host struct {
 	uploadLock chan struct{}
 	// helperPath is the path of the helper binary on the host. It is "" until EnsureHelper has succeeded.
 	helperPath string
+	// wholeProgram is the binary for a schedule. It is zero until ensureWholeProgram has succeeded.
+	wholeProgram installedProgram
 	// resticPath is the path of a usable restic on the host. It is "" until one has been found or uploaded.
 	resticPath string
 

@@ -180,7 +180,7 @@ func (h *Host) uploadSchedule(ctx context.Context, s Schedule, subdirectory stri
 	if err := s.validate(); err != nil {
 		return err
 	}
-	helper, err := h.EnsureHelper(ctx)
+	program, err := h.ensureWholeProgram(ctx)
 	if err != nil {
 		return err
 	}
@@ -195,7 +195,7 @@ func (h *Host) uploadSchedule(ctx context.Context, s Schedule, subdirectory stri
 	if err != nil {
 		return err
 	}
-	args := []string{h.pool.stateDir(), s.name(), s.Cluster, strconv.FormatUint(s.Token, 10), s.MachineID, helper, subdirectory}
+	args := []string{h.pool.stateDir(), s.name(), s.Cluster, strconv.FormatUint(s.Token, 10), s.MachineID, program.path, subdirectory}
 	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.InstallSchedule, Args: append(args, s.Keep...), Stdin: bytes.NewReader(archive), Root: true}))
 }
 

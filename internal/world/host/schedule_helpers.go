@@ -3,26 +3,52 @@ package host
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 )
 
-// UploadHelpersForPlatforms uploads the requeen binaries for other platforms to the host, unless it has them, so that a
-// schedule's runs can upload them to other nodes. It returns one line for each binary, with the file name that those
-// runs look for and the binary's path.
+// UploadHelpersForPlatforms uploads a schedule's requeen to the host, and the binaries that its runs may upload to other
+// nodes: requeen for the other platforms, and requeen-host for all. It skips those that the host has. It returns one
+// line for each of the latter, with the file name that those runs look for and the binary's path.
 func (h *Host) UploadHelpersForPlatforms(ctx context.Context, systems []string) ([]byte, error) {
+	own, err := h.ensureWholeProgram(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var list []byte
-	for _, system := range systems {
-		f, notFound := h.pool.helpers.findBinary(system)
+	for _, system := range append([]string{own.system}, systems...) {
+		files, notFound := h.pool.helpers.binariesToCarry(system, system == own.system)
 		if notFound != nil {
 			return nil, notFound
 		}
-		// The binary is for another platform, so it can't be run here as a check.
-		kind := programKind{name: "helper" + strings.TrimPrefix(helperFileName(system), "requeen"), check: "true"}
-		path, err := h.ensureProgram(ctx, f, kind)
-		if err != nil {
-			return nil, err
+		for _, name := range slices.Sorted(maps.Keys(files)) {
+			kind := helperProgram
+			if system != own.system { // It can't be run here as a check.
+				kind = programKind{name: "helper" + strings.TrimPrefix(name, "requeen"), check: "true"}
+			}
+			path, err := h.ensureProgram(ctx, files[name], kind)
+			if err != nil {
+				return nil, err
+			}
+			list = fmt.Appendf(list, "%s %s\n", name, path)
 		}
-		list = fmt.Appendf(list, "%s %s\n", helperFileName(system), path)
 	}
 	return list, nil
+}
+
+// binariesToCarry returns the binaries that a schedule needs for nodes of a platform, by their file names.
+func (hs *HelperBinaryFinder) binariesToCarry(system string, isOfSchedule bool) (map[string]*helperFile, *HelperError) {
+	files := map[string]*helperFile{}
+	whole, notFound := hs.findBinary(system, wholeProgram)
+	if notFound != nil {
+		return nil, notFound
+	}
+	if !isOfSchedule {
+		files[helperFileName(system)] = whole
+	}
+	if small, _ := hs.findBinary(system, anyProgram); small != nil && small.path != whole.path {
+		files[hostProgramFileName(system)] = small
+	}
+	return files, nil
 }
