@@ -31,7 +31,8 @@ func (r *runner) report(ctx context.Context, err error) Result {
 	r.Result.RestoredSteps = r.finishedStepsOf(document.RestoreVolume, document.RestoreFiles)
 	r.Result.LacksData = r.restores.HasFoundMissingData() || len(r.restores.FailedApplications()) > 0
 	r.Result.IsRolledBack = r.Plan.Rollback != nil && (err == nil || r.restores.IsHalfRolledBack())
-	if r.Result.IsRolledBack || r.hasReplacedAnything() || r.Plan.Finishes != nil {
+	if r.Result.IsRolledBack || r.hasReplacedAnything() || r.Plan.Finishes != nil ||
+		r.Plan.StepOf(document.StoreChanges).Completes != "" {
 		r.Result.Undo = r.undoCommand()
 	}
 	return r.Result
@@ -162,7 +163,7 @@ func (r *runner) complaints(ctx context.Context) error {
 	late := r.Clock.Now().Add(slowStart)
 	var texts, unrevoked []string
 	for _, s := range r.Plan.Steps {
-		if r.Plan.LetsBack(s) {
+		if r.Plan.LetsBack(s) || s.Kind == document.StoreChanges {
 			continue
 		}
 		if s.Kind == document.Revoke {
@@ -178,7 +179,7 @@ func (r *runner) complaints(ctx context.Context) error {
 		}
 	}
 	if len(texts) == 0 {
-		err := cmp.Or(r.notBack(), r.failedSources(), r.recoveries.ServicesWithoutData())
+		err := cmp.Or(r.notBack(), r.failedSources(), r.recoveries.ServicesWithoutData(), r.unstoredChangesError())
 		if len(unrevoked) > 0 {
 			return errors.Join(err, r.failedAtEnd(diag.KeyNotRevoked, unrevoked))
 		}

@@ -66,6 +66,10 @@ func (f *failurePolicy) restartStoppedAndDescribe(ctx context.Context, err error
 	}
 	restoreReport, restoreRemedy := f.restores.RestartUnchangedApplications(ctx, mayAct, f.backups.DiscardUndo)
 	report = strings.TrimSpace(report + " " + restoreReport)
+	if mayAct && f.hasReplacedAnything() && !f.IsStopRequested() {
+		f.backups.StoreChangesAfterFailure(ctx)
+	}
+	report = strings.TrimSpace(report + " " + f.backups.DescribeUnstoredChanges())
 	report = strings.TrimSpace(report + " " + f.maintenance.DescribeNode())
 	if mayAct {
 		f.services.ResumeServicesAfterRecovery(ctx)

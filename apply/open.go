@@ -52,7 +52,8 @@ func newRunner(p ports.Ports, req Request) *runner {
 		SlotNodesByService:  map[string][]state.Home{},
 	}
 
-	r.backups = &backup.Runner{SharedRunState: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data}
+	r.backups = &backup.Runner{SharedRunState: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data,
+		Undos: p.Undos}
 	r.restores = &restore.Runner{SharedRunState: shared, Services: r.services,
 		Recoverer: p.Recoverer, Applications: p.Applications,
 		Containers: p.Containers, Objects: p.Objects, OnStagingFailure: r.onFailure.handleStagingFailure}

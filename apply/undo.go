@@ -2,12 +2,15 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/internal/base/cmdline"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -79,7 +82,7 @@ func (r *runner) undoCommand() *cmdline.Restore {
 		return nil
 	}
 	b := r.backups.UndoBackup(undo.ID)
-	if b == nil {
+	if b == nil || r.backups.HasUnstoredChanges() {
 		return nil
 	}
 	if b.IsUndoOfSwarm() {
@@ -146,4 +149,17 @@ func withoutPart(command cmdline.Restore, id string) cmdline.Restore {
 		return command.Excluding(id)
 	}
 	return command
+}
+
+// unstoredChangesError returns the error of a run whose step could not store the undo's last changes, or nil.
+func (r *runner) unstoredChangesError() error {
+	complaints := r.Journal.Complaints[r.Plan.StepOf(document.StoreChanges).ID]
+	if len(complaints) == 0 || !r.backups.HasUnstoredChanges() {
+		return nil
+	}
+	cause := complaints[len(complaints)-1].Text
+	return &RunError{Step: len(r.Plan.Steps) + 1, Err: errors.New(cause), Diag: diag.Diagnostic{
+		Severity: diag.Error, Code: diag.DataNotRead, Summary: "The restore is done, but its undo is incomplete",
+		Detail: words.Sentence(cause), Remedy: "Once this is fixed, complete the undo: requeen apply",
+	}}
 }

@@ -221,6 +221,7 @@ func (p *planner) recovering() []phase {
 		p.recovery.RejoinNodes,
 		p.restores.PlanRestOfInterruptedRestores,
 		p.restores.PlanEndOfInterruptedRecovery,
+		p.backups.PlanUnstoredUndoChanges,
 	}
 }
 

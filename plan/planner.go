@@ -64,6 +64,7 @@ func (p *planner) resetSubplanners() {
 	p.recovery = recovery.NewPlanner(p.Draft, p.finder, p.hosts, p.restores)
 	p.backups = backup.NewPlanner(p.Draft, p.finder, p.hosts, p.recovery)
 	p.restores.Data.AddStopAndUndoSteps = p.backups.AddStopAndUndoSteps
+	p.restores.Data.AddStoreChangesStep = p.backups.AddStoreChangesStep
 	if !p.In.Config.Capabilities().StoresBackups {
 		p.restores.Data.AddStopAndUndoSteps = func(_ data.Restore, addStopSteps func()) { addStopSteps() }
 	}

@@ -81,6 +81,9 @@ type DataRequest struct {
 	// IsAhead is set in the backup that a move copies ahead. Where a database is copied by its own tool, its files are
 	// stored too, as they are: once it is stopped, the last backup and its restore need only their changes.
 	IsAhead bool
+	// AwaitsCatch is set for a source of an undo that is read while its users run. Its files are stored as they are, and
+	// nothing is paused: Undos.CatchChanges gets the rest.
+	AwaitsCatch bool
 	// Member is set where the source may be a member of a store, and has its service and its label.
 	Member *state.Membership
 	// MayHavePeersOnOtherNodes is set if the member's pause has to be agreed with other nodes.

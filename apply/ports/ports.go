@@ -23,6 +23,7 @@ type Ports struct {
 	Scheduler    Scheduler
 	Objects      Objects
 	Data         Data
+	Undos        Undos
 	Applications Applications
 	Containers   Containers
 	Stopper      Stopper

@@ -197,7 +197,7 @@ func (w *Writer) copyAsIs(ctx context.Context, from *Repository, b state.Backup,
 		return err
 	}
 	for _, o := range b.Stored {
-		if err := w.putAsIs(ctx, from, o, progress); err != nil {
+		if err := w.putAsIs(ctx, from, w.id, o, progress); err != nil {
 			return repoerr.Failed(w.repo.url, "copying "+o.Name+" of backup "+w.id+" failed",
 				"The copy does not exist; the original backup is unchanged",
 				"check access to both repositories, then run the command again", err)
@@ -230,7 +230,7 @@ func (w *Writer) manifestAsIs(b state.Backup, raw []byte) ([]byte, error) {
 	return sign(b, key)
 }
 
-func (w *Writer) putAsIs(ctx context.Context, from *Repository, o state.StoredObject, progress func(CopyProgress)) error {
+func (w *Writer) putAsIs(ctx context.Context, from *Repository, id string, o state.StoredObject, progress func(CopyProgress)) error {
 	there := w.kept && !o.Shared && w.repo.checkStored(ctx, w.id, o) == nil
 	if o.Shared {
 		var err error
@@ -242,7 +242,7 @@ func (w *Writer) putAsIs(ctx context.Context, from *Repository, o state.StoredOb
 		w.include(o)
 		return nil
 	}
-	in, err := from.openStored(ctx, w.id, o)
+	in, err := from.openStored(ctx, id, o)
 	if err != nil {
 		return err
 	}
@@ -256,7 +256,7 @@ func (w *Writer) putAsIs(ctx context.Context, from *Repository, o state.StoredOb
 	tell := func(n int64) { progress(CopyProgress{Object: o.Name, Bytes: n, Total: o.Size}) }
 	_, err = io.Copy(sum, &wait.Reader{Ctx: ctx, R: in, Report: tell})
 	if err == nil {
-		err = from.compare(w.id, o, sum.size, sum.hex())
+		err = from.compare(id, o, sum.size, sum.hex())
 	}
 	if err != nil {
 		out.Cancel()

@@ -136,7 +136,7 @@ func TestCopyOverWhatIsRetained(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := w.putAsIs(ctx, from, b.Stored[0], func(CopyProgress) {}); err != nil {
+	if err := w.putAsIs(ctx, from, b.ID, b.Stored[0], func(CopyProgress) {}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := to.Copy(ctx, from, testID, nil); err != nil {

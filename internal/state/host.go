@@ -91,6 +91,8 @@ type Host struct {
 	// DataRestores are the restores of data that the host remembers, of any cluster,
 	// sorted by ID.
 	DataRestores []HostRestore `json:"data_restores,omitempty"`
+	// UndoChanges are the IDs of the undos whose last changes the host keeps.
+	UndoChanges []string `json:"undo_changes,omitempty"`
 	// CopiesAhead are the keys of the copies that the host keeps for a move of this cluster.
 	CopiesAhead []string `json:"copies_ahead,omitempty"`
 	// RecordCopy is the text of the host's copy of the state record.

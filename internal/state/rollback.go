@@ -30,7 +30,10 @@ func NewestUndo(repositories []Repository, id string) (newest *Backup) {
 	for _, r := range repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			if b.UndoneRestoreID() == id && b.Problem == nil && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
+			if b.UndoneRestoreID() != id || b.Problem != nil {
+				continue
+			}
+			if newest == nil || b.TakenAt.After(newest.TakenAt) || b.Completes(newest) {
 				newest = b
 			}
 		}

@@ -213,6 +213,8 @@ type Step struct {
 	AfterRestore *state.AfterRestore `json:"after_restore,omitempty"`
 	// Undoes is set for the steps of the backup that undoes a restore, to the ID of that restore.
 	Undoes string `json:"undoes,omitempty"`
+	// Completes is the ID of the backup whose last changes a store-changes step stores, if an earlier run has made it.
+	Completes string `json:"completes,omitempty"`
 	// SharedVolume is the source whose volume a make-mounts step makes, without its data.
 	SharedVolume string `json:"shared_volume,omitempty"`
 	// Adapt says of an adapt step what it changes.

@@ -67,6 +67,10 @@ const (
 	CreateObjects Kind = "create"         // networks, configs, secrets or services are made anew
 	UpdateService Kind = "update-service" // a service becomes what it was
 
+	// These kinds complete an undo that was stored while the application ran. Step.Undoes says which.
+	CatchChanges Kind = "catch-changes" // the hosts copy what has changed since the undo's data was read
+	StoreChanges Kind = "store-changes" // a backup with these changes takes the undo's place
+
 	// These kinds occur only in a rolling reboot or Docker upgrade, whose steps all have Step.Maintenance set.
 	Preflight        Kind = "preflight"         // the host and the configured commands are checked, and maintenance.prepare runs
 	EnterMaintenance Kind = "enter-maintenance" // the state record gets what the node must have again afterwards
@@ -128,6 +132,8 @@ const (
 	ForWAL Purpose = "wal"
 	// ForCopy is the purpose of the steps that seal the hosts of a copy, and delete their former data.
 	ForCopy Purpose = "copy"
+	// ForUndo is the purpose of the steps that add the last changes before a restore's stop to its undo.
+	ForUndo Purpose = "undo"
 )
 
 // Effect is the change that a step makes to nodes, services or data. The forecast, the check for a stale plan and the
@@ -272,6 +278,9 @@ var kinds = map[Kind]kindRow{
 	StopContainers:    {word: "stop containers on", effect: ContainersStop, purposes: []Purpose{ForData}, unseen: true},
 	RestoreContainers: {word: "restore containers on", effect: NoEffect, purposes: []Purpose{ForData}, unseen: true},
 	AwaitServices:     {word: "await services by", effect: NoEffect, purposes: []Purpose{ForRecovery, ForData, ForObjects, ForShape, ForMaintenance}, throughSwarm: true, unseen: true, judges: true},
+
+	CatchChanges: {word: "catch the undo's last changes on", effect: NoEffect, site: onHost, purposes: []Purpose{ForUndo}, writes: true, unseen: true},
+	StoreChanges: {word: "store the undo's last changes on", effect: NoEffect, site: onHost, purposes: []Purpose{ForUndo}, writes: true, unseen: true},
 
 	CreateObjects: {word: "create by", effect: NoEffect, purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
 	UpdateService: {word: "update a service by", effect: NoEffect, purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},

@@ -2,8 +2,8 @@ package document
 
 import "slices"
 
-// Undo describes how the restore of a plan can be undone: by restoring a backup of what it replaces. That backup is read
-// after the services have stopped, and stored before anything is replaced.
+// Undo describes how the restore of a plan can be undone: by restoring a backup of what it replaces. That backup is stored
+// before anything is replaced. If it is read before the stop, later steps add the last changes.
 type Undo struct {
 	// ID identifies the restore or rollback. The backup has it in undoes.
 	ID string `json:"id"`
@@ -11,8 +11,16 @@ type Undo struct {
 	Parts []string `json:"parts"`
 }
 
-// IsForUndo reports whether the step makes the backup that undoes the plan's restore.
-func (s Step) IsForUndo() bool { return s.Undoes != "" }
+// IsForUndo reports whether the step saves what the plan's restore replaces, and so must succeed before that.
+func (s Step) IsForUndo() bool { return s.Undoes != "" && s.Kind != StoreChanges }
+
+// StepOf returns the plan's first step of a kind, or the zero Step.
+func (p *Plan) StepOf(kind Kind) Step {
+	if at := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Kind == kind }); at >= 0 {
+		return p.Steps[at]
+	}
+	return Step{}
+}
 
 // RestoresNamedFiles reports whether the step restores the files that -files names.
 func (s Step) RestoresNamedFiles() bool {

@@ -147,7 +147,7 @@ func (r *reading) request(s document.DataSource) ports.DataRequest {
 	defer r.mu.Unlock()
 	return ports.DataRequest{ID: r.t.Sequence.ID, Repository: r.t.Step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide, Host: r.t.LastObservedHost(s.Node),
 		Member: r.possibleMembership(s), MayHavePeersOnOtherNodes: r.mayHavePeersOnOtherNodes(s),
-		IsAhead: r.t.Step.Data.Ahead, MayShrinkFiles: s.MayShrinkFiles, Incremental: s.Incremental, Direct: s.Direct, Pause: time.Duration(s.PauseSeconds) * time.Second}
+		AwaitsCatch: r.t.awaitsCatch(s), IsAhead: r.t.Step.Data.Ahead, MayShrinkFiles: s.MayShrinkFiles, Incremental: s.Incremental, Direct: s.Direct, Pause: time.Duration(s.PauseSeconds) * time.Second}
 }
 
 // progress tells how far the reading has come, at most once a second, and ends it where
@@ -198,7 +198,7 @@ func (r *reading) ended(ctx context.Context, s document.DataSource, stored ports
 	defer r.mu.Unlock()
 	switch {
 	case err == nil:
-		if stored.Data.Changed {
+		if stored.Data.Changed && !r.t.awaitsCatch(s) {
 			r.t.Note(r.t.Step,
 				"Files of %s changed or disappeared while they were being read: %s", s.ID(), stored.Data.Failure)
 		}

@@ -25,6 +25,7 @@ type Runner struct {
 	Hosts    ports.Hosts
 	Archive  ports.Archive
 	Data     ports.Data
+	Undos    ports.Undos
 
 	meter *meter.Meter  // meter sums the bytes read. It is nil until the first transfer.
 	undo  *state.Backup // undo is the backup that undoes the restore, once the run has stored it.
@@ -95,6 +96,7 @@ func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 			Validate: readingPayload, CheckPreconditions: guardData, Act: resumeAfterBackup, RunsAfterInterrupt: true,
 		},
 	})
+	r.registerUndoChangesKinds(table)
 	step.Register(table, document.ForKeeping, r.newCopyOrPruneTask, map[document.Kind]step.Kind[*copyOrPruneTask]{
 		// A copy between repositories depends on no host, and not on the swarm.
 		document.CopyBackup: {

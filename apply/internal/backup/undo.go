@@ -74,8 +74,9 @@ func (r *Runner) ForgetUndoData() error {
 			"It lacks any writes since the interruption")
 		return nil
 	}
+	isAllReadEarly := r.Plan.StepOf(document.CatchChanges).ID != 0
 	outdated := lists.Filter(q.Data, func(d *progress.Sequence) bool {
-		return r.Progress.Begun(d) && (d.First().ID > stop.ID || !r.Journal.Intended(stop.ID))
+		return r.Progress.Begun(d) && (isAllReadEarly || d.First().ID > stop.ID || !r.Journal.Intended(stop.ID))
 	})
 	for _, d := range outdated {
 		r.Note(d.First(), "Reading %s again for the undo, because the run was interrupted", sourcesOf(d.First()))
@@ -91,7 +92,7 @@ func (r *Runner) ForgetUndoData() error {
 
 // SkipUndo ends the undo's backup where it is, because another run has replaced the data. That run's undo counts.
 func (r *Runner) SkipUndo() {
-	for _, q := range r.Progress.Backups {
+	for _, q := range r.Progress.ByStep {
 		q.Met = q.Met || q.First().IsForUndo()
 	}
 }
@@ -109,6 +110,7 @@ func (r *Runner) DiscardUndo(ctx context.Context) {
 		return
 	}
 	t := r.task(q.First())
+	r.dropChanges(ctx, q)
 	if r.Progress.Open(q) {
 		call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 		defer cancel()

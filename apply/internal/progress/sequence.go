@@ -20,6 +20,8 @@ type Sequence struct {
 	OnData bool
 	Of     *Sequence
 	Data   []*Sequence
+	// catchStepID is the ID of the step that catches the last changes of an undo, or 0.
+	catchStepID int
 
 	Steps []document.Step
 	ID    string // the backup's ID; "" until an own sequence's stop is intended
@@ -62,6 +64,9 @@ func (g *Sequences) add(s document.Step) (*Sequence, error) {
 	if before := g.ByStep[s.ID-1]; s.Maintains() && before != nil && before.Last().Maintains() && before.Last().Node == s.Node {
 		before.Steps = append(before.Steps, s) // the maintenance of one node is one sequence
 		return before, nil
+	}
+	if s.Kind == document.CatchChanges && len(g.Backups) > 0 {
+		g.Backups[len(g.Backups)-1].catchStepID = s.ID
 	}
 	if of := s.Purpose(); of != document.ForBackup {
 		alone := &Sequence{Purpose: of, Steps: []document.Step{s}}
@@ -151,6 +156,9 @@ func (g *Sequences) StepsFrom(first int) []int {
 		for _, d := range q.Data {
 			ids = append(ids, d.ids()...)
 		}
+		if q.catchStepID != 0 {
+			ids = append(ids, q.catchStepID)
+		}
 		return ids
 	}
 	return nil
@@ -197,7 +205,7 @@ func (q *Sequence) MetBy() string {
 	case document.ForRecovery:
 		return "This recovery has already finished, and its swarm answers"
 	case document.ForBackup, document.ForShape, document.ForKeeping, document.ForSchedule, document.ForObjects, document.ForMove,
-		document.ForMaintenance, document.ForWAL, document.ForCopy:
+		document.ForMaintenance, document.ForWAL, document.ForCopy, document.ForUndo:
 	}
 	if q.First().IsForUndo() {
 		return "another run has already replaced the data"

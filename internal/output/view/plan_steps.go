@@ -223,6 +223,8 @@ var actionTextByStepKind = map[document.Kind]string{
 	document.Start:            "start Docker",
 	document.Unlock:           "unlock the manager",
 	document.Archive:          "copy the swarm state",
+	document.CatchChanges:     "keep the last changes for the undo",
+	document.StoreChanges:     "add the last changes to the undo",
 	document.Retain:           "protect anonymous volumes",
 	document.Hold:             "stop Docker until the new cluster exists",
 	document.Fence:            "stop Docker, and move any swarm state aside",

@@ -34,7 +34,8 @@ func newChange[T any](text string, details T, isDeclared bool) Change {
 
 // auxiliaryStepKinds lists the kinds of steps that only wait, or that prepare or clean up after other steps.
 var auxiliaryStepKinds = []document.Kind{document.Await, document.AwaitServices, document.Resume, document.LoadImage,
-	document.Retain, document.CleanUp, document.EnterMaintenance, document.CheckMounts, document.StoreWAL}
+	document.Retain, document.CleanUp, document.EnterMaintenance, document.CheckMounts, document.StoreWAL,
+	document.CatchChanges, document.StoreChanges}
 
 // isBackupOrAuxiliaryStep reports whether a step only makes or maintains backups, or supports other steps. Such a step is not a
 // change that needs a review.

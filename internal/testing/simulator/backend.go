@@ -83,7 +83,9 @@ type Fault struct {
 	// Pattern is a part of the names of the calls that count, such as "w1 Probe" or "POST /services". A * stands
 	// for any text.
 	Pattern string
-	Nth     int // from 1
+	// Except is a part of the names of calls that do not count, or "".
+	Except string
+	Nth    int // from 1
 	// Kills ends the command at that call. Otherwise only the call fails.
 	Kills bool
 	// Lasts makes all later calls with the pattern fail, too.
@@ -104,7 +106,7 @@ func (f Fault) Matches(call string) bool {
 			return false
 		}
 	}
-	return true
+	return f.Except == "" || !strings.Contains(call, f.Except)
 }
 
 // Result is how a command has ended.

@@ -162,7 +162,7 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 	}
 	tasks := r.backend.Tasks()
 	r.isPlanningAgain = continuesOthers && (p.followsRun || isBlockedByRun(p.Plan))
-	result := r.requeen(sparingUndo(r.takeFault(), p.Plan), args...)
+	result := r.requeen(r.takeFault(), args...)
 	if !r.findsDamage(result) {
 		r.checkPrediction(p, r.isPlanningAgain || len(approvals) > 0, result)
 	}

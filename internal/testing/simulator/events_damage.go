@@ -38,8 +38,8 @@ var damageEvents = []event{
 	}},
 }
 
-// failedBackup keeps a command from storing any backup, and from nothing else.
-var failedBackup = Fault{Nth: 1, Pattern: "storage write */manifest.json", Lasts: true}
+// failedBackup keeps a command from storing any backup but an undo, and from nothing else.
+var failedBackup = Fault{Nth: 1, Pattern: "storage write */manifest.json", Except: "of an undo", Lasts: true}
 
 func hasObjectStore(r *Run, _ arguments) bool {
 	_, isStore := r.backend.(ObjectStore)

@@ -3,8 +3,6 @@ package simulator
 import (
 	"regexp"
 	"strings"
-
-	"github.com/requeen/requeen/plan/document"
 )
 
 // undoEvents give a service the very data back that it had, also if it is away from their home.
@@ -26,6 +24,11 @@ var undoEvents = []event{
 	{usage: "restore-file-and-undo SERVICE TEXT", isHarmful: true, requires: hasOneTask, run: (*Run).restoreFileAndUndo},
 	{usage: "apply-and-undo SERVICE TEXT", isHarmful: true, run: func(r *Run, a arguments) {
 		r.typePrintedUndo(a.service, r.apply(a.words...))
+	}},
+	{usage: "finish-and-undo SERVICE", isHarmful: true, run: func(r *Run, a arguments) {
+		result := r.apply()
+		a.service.lastSeen = a.service.lastReplaced
+		r.typePrintedUndo(a.service, result)
 	}},
 	{usage: "back-up-and-restore-copy SERVICE", isHarmful: true, requires: hasOneTask, run: func(r *Run, a arguments) {
 		task := r.tasksOf(a.service)[0]
@@ -90,12 +93,4 @@ func (r *Run) returnTo(s *service, writes []string, flags ...string) {
 	if problem := r.dataProblem(s); problem != "" {
 		r.report(Unexpected, s, r.event, problem)
 	}
-}
-
-// sparingUndo returns the fault for a plan's run. The event fail-backup is about the backups that follow a restore.
-func sparingUndo(fault Fault, p *document.Plan) Fault {
-	if fault == failedBackup && p.MakesUndo() {
-		fault.Nth++
-	}
-	return fault
 }

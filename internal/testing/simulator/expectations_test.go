@@ -41,8 +41,8 @@ func TestAbsentOutputIsInTheProduct(t *testing.T) {
 func productMessages(t *testing.T) string {
 	var messages strings.Builder
 	module := os.DirFS("../../..")
-	must(t, fs.WalkDir(module, ".", func(name string, _ fs.DirEntry, err error) error {
-		if name == ".git" || name == "internal/testing" || name == "internal/lab" {
+	must(t, fs.WalkDir(module, ".", func(name string, entry fs.DirEntry, err error) error {
+		if name == ".git" && entry.IsDir() || name == "internal/testing" || name == "internal/lab" {
 			return fs.SkipDir
 		}
 		if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {

@@ -70,6 +70,8 @@ type service struct {
 	discarded []string
 	// lastSeen are the writes that its last task had when it wrote.
 	lastSeen []string
+	// lastReplaced is lastSeen from before a task last wrote without some of those writes.
+	lastReplaced []string
 	// records is how many files were imported in bulk.
 	records int
 	// cause is the event after which a task first lacked writes.
@@ -154,6 +156,9 @@ func (r *Run) acknowledge(t Task) string {
 		return ""
 	}
 	name := writeName(r.nextNumber())
+	if len(without(s.lastSeen, t.Files)) > 0 {
+		s.lastReplaced = s.lastSeen
+	}
 	if s.lastSeen = append(t.writes(), name); s.kind == kindDatabase {
 		s.noteCommit(t, name)
 	}

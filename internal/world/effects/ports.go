@@ -48,6 +48,7 @@ func (w *World) Ports() ports.Ports {
 		Scheduler:    w.Schedules,
 		Objects:      w.Restores,
 		Data:         data{Effects: w.Backups, Scaler: w.Scaling},
+		Undos:        w.Backups,
 		Stopper:      w.Scaling,
 		Applications: w.Restores,
 		Containers:   restores,

@@ -172,6 +172,8 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 			others = append(others, value)
 		case key == "copy_ahead":
 			copies = append(copies, value)
+		case key == "undo_changes":
+			f.Host.UndoChanges = append(f.Host.UndoChanges, value)
 		case key == "data_restore":
 			dataRestores = append(dataRestores, value)
 		case v[key] == "":

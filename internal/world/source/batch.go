@@ -342,7 +342,7 @@ func (b *snapshotBatch) startTrackingChanges(
 	d.TakenAt = b.access.Now().UTC()
 	a, err := b.helper.call(ctx, helperRequest{Observe: &observeRequest{
 		Folder: it.snapshotFolder.Name, Source: files, MayShrink: it.req.MayShrinkFiles, Owned: d.Owned,
-		IsForArchive: b.storesArchives,
+		IsForArchive: b.storesArchives, UndoID: it.undoID(),
 	}})
 	if err != nil {
 		return a.Observed, it.wrapError(err)

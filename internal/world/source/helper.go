@@ -58,6 +58,11 @@ type helperRequest struct {
 	VerifyPages *verifyPagesRequest
 	// StopBackup and CloseBackup name the folder of a source whose PostgreSQL base backup is to be stopped or closed.
 	StopBackup, CloseBackup string
+	// Catch keeps what has changed in the sources of an undo since they were observed.
+	Catch *undoRequest
+	// PrepareCaught returns these changes, and prepares their copies for restic. DropCaught removes them. Each is the ID of
+	// the undo's backup.
+	PrepareCaught, DropCaught string
 }
 
 type observeRequest struct {
@@ -66,6 +71,8 @@ type observeRequest struct {
 	MayShrink    []string // MayShrink lists the patterns of the files that are declared as logs or caches.
 	Owned        []state.OwnedPath
 	IsForArchive bool
+	// UndoID is the ID of the undo for which the baseline is saved, or "".
+	UndoID string
 }
 
 type spoolRequest struct {
@@ -132,6 +139,10 @@ type helperResponse struct {
 	HasHeldFiles, LacksRoom bool
 	Chunk                   archiveChunk
 
+	// IsCaught and HasChanges answer Catch. Caught answers PrepareCaught, by source folder.
+	IsCaught, HasChanges bool
+	Caught               map[string]changeCheckResult
+
 	HasStartedBackup bool
 	WALBase          *state.WALBase // WALBase answers StopBackup.
 	Pages            *verifyPagesProgress
@@ -172,6 +183,7 @@ type changeCheckResult struct {
 	Size             changes.Size
 	Census           *fileStats
 	Changes          []changes.Entry
+	RootName         string // RootName is the name of the source's directory. Only caught changes have it.
 }
 
 func (a changeCheckResult) hasFailed() bool { return a.IsTooSlow || a.Error != "" || a.CopyError != "" }
@@ -194,6 +206,18 @@ type helperClient struct {
 }
 
 func startHelper(ctx context.Context, h host.Machine, machineID, program string) (*helperClient, error) {
+	c, first := launchHelper(ctx, h, machineID, program)
+	a, err := c.awaitResponse(ctx, first)
+	if err != nil {
+		c.close()
+		return nil, err
+	}
+	c.workDir, c.freeBytes = a.Dir, a.Free
+	return c, nil
+}
+
+// launchHelper starts a helper, and returns the channel of its first answer. Requests need not wait for that.
+func launchHelper(ctx context.Context, h host.Machine, machineID, program string) (*helperClient, chan helperResponse) {
 	// Cancelling ctx must not kill the helper, which removes its files once its input ends.
 	session, kill := context.WithCancel(context.WithoutCancel(ctx))
 	stdin, input := io.Pipe()
@@ -214,13 +238,7 @@ func startHelper(ctx context.Context, h host.Machine, machineID, program string)
 		close(c.ended)
 	}()
 	go c.receiveResponses(output)
-	a, err := c.awaitResponse(ctx, first)
-	if err != nil {
-		c.close()
-		return nil, err
-	}
-	c.workDir, c.freeBytes = a.Dir, a.Free
-	return c, nil
+	return c, first
 }
 
 func (c *helperClient) receiveResponses(output *io.PipeReader) {

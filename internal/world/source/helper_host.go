@@ -74,6 +74,7 @@ func RunReadHelper(doors func(*host.Pool) ClusterAccess, stateDir string, stdin 
 		streamPathByFolder:     map[string]string{},
 		heldPausesByNumber:     map[int]crossNodePauseSignals{},
 	}
+	h.dropExpiredChanges()
 	defer h.pauseMu.Lock() // Wait until any paused containers run again before the helper exits.
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -184,6 +185,14 @@ func (h *helperServer) handleRequest(ctx context.Context, q helperRequest) (a he
 		err = h.stopPostgresBackup(q.StopBackup, a.WALBase)
 	case q.CloseBackup != "":
 		err = h.closePostgresBackup(q.CloseBackup)
+	case q.Catch != nil:
+		a.HasChanges, err = h.catchChanges(ctx, *q.Catch)
+		a.IsCaught = true
+	case q.PrepareCaught != "":
+		a.Dir = h.workDir
+		a.Caught, err = h.prepareCaughtChanges(q.PrepareCaught)
+	case q.DropCaught != "":
+		err = h.dropChanges(q.DropCaught)
 	}
 	return a, err
 }
@@ -229,7 +238,7 @@ func (h *helperServer) startTrackingChanges(ctx context.Context, q observeReques
 	var mu sync.Mutex
 	candidates := map[string]bool{}
 	s := place.ChangeDetectionSource()
-	s.IsForArchive = q.IsForArchive
+	s.IsForArchive, s.SavesBaseline = q.IsForArchive, q.UndoID != ""
 	own := &trackedSource{localSource: place}
 	s.NewPerWalkFileCallback = func() func(changes.File) {
 		own.statsCounter = newFileStatsCounter(q.MayShrink, q.Owned...)
@@ -267,6 +276,9 @@ func (h *helperServer) startTrackingChanges(ctx context.Context, q observeReques
 	o.Summary = t.Summary
 	o.Census = own.statsCounter.finishWalk(t.Path)
 	own.ChangeTracker = t
+	if s.SavesBaseline {
+		h.saveBaseline(q, own)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.trackedSourcesByFolder[q.Folder] = own

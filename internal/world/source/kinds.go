@@ -56,6 +56,9 @@ func (r *Reader) StoreTogether(
 		result := ports.DataResult{Stored: ports.StoredData{Data: req.Source}}
 		k, err := kindOf(req.Source)
 		req.Incremental = false
+		if req.AwaitsCatch {
+			req.Source.Consistency = state.DataLive
+		}
 		result.Err = err
 		if err == nil {
 			result.Stored, result.Err = k.storeFullArchive(ctx, r, req, func(p ports.StoreProgress) { progress(i, p) })

@@ -61,6 +61,9 @@ func (r *Reader) withDataLocation(
 // their services are stopped or the user's commands make them consistent.
 func shouldDetectAndCopyDatabases(req ports.DataRequest) bool {
 	d := req.Source
+	if req.AwaitsCatch { // The copy is to have the files of the stopped databases.
+		return false
+	}
 	if d.Found {
 		return true
 	}

@@ -27,6 +27,9 @@ const copyAttemptsWithoutPause = 4
 
 // maxPause returns how long the item's containers may be paused, or 0 if the item needs no point-in-time copy.
 func (it *batchItem) maxPause() time.Duration {
+	if it.req.AwaitsCatch {
+		return 0
+	}
 	mayNeedPause := it.hasDatabaseNeedingConsistentCopy || it.hasIdleDatabaseFiles
 	if it.req.Pause == 0 && mayNeedPause {
 		return databasePauseLimit
@@ -59,6 +62,9 @@ func (b *snapshotBatch) makeCopiesConsistent(ctx context.Context, done []*batchI
 	// The next backup has to know which files have changed.
 	(&pauseGroup{snapshotBatch: b, remainingItems: live}).checkForChanges(ctx, changeCheckRequest{})
 	for _, it := range live {
+		if it.req.AwaitsCatch && it.hasChangedSinceFirstWalk {
+			it.result.Data.Consistency = state.DataLive
+		}
 		if d := &it.result.Data; it.vanishedPath != "" {
 			d.Changed = true
 			d.Failure = it.vanishedPath + " was removed before it was read"

@@ -311,7 +311,7 @@ func isStepOfBackup(s document.Step, n *cluster.Need) bool {
 func (p *Planner) CleanupSummary(needs []*cluster.Need) string {
 	var left, parts []string
 	for _, s := range p.Plan.Steps {
-		part := s.Purpose() != document.ForBackup || s.IsForUndo()
+		part := s.Purpose() != document.ForBackup && s.Completes == "" || s.IsForUndo()
 		for _, n := range needs {
 			part = part || isStepOfBackup(s, n)
 		}

@@ -32,6 +32,7 @@ type undoBackup struct {
 // AddStopAndUndoSteps calls addStopSteps, which stops the users of the data that r replaces, and surrounds its steps
 // with the backup that undoes r. Whatever r replaces without an undo needs -skip-backup or an approval.
 func (p *Planner) AddStopAndUndoSteps(r data.Restore, addStopSteps func()) {
+	p.reportIncompleteUndoAsSource(r)
 	u, why := p.prepareUndo(r)
 	if why != "" {
 		replaced := lists.Map(r.ReplacedSources(), func(d data.RestoredSource) string { return d.BackupRecord.ID() })
@@ -61,10 +62,17 @@ func (p *Planner) AddStopAndUndoSteps(r data.Restore, addStopSteps func()) {
 
 	// The swarm's state comes first, so that the backup has the services as they ran.
 	p.AddNodeStep(manager, swarmSteps[0])
-	p.addUndoReadStep(u, lists.Filter(n.Sources, isReadEarly))
-	addStopSteps()
-	p.addUndoReadStep(u, slices.DeleteFunc(slices.Clone(n.Sources), isReadEarly))
-	p.AddNodeStep(manager, swarmSteps[1])
+	if canStoreBeforeStop(r, n.Sources) {
+		p.addUndoReadStep(u, n.Sources)
+		p.AddNodeStep(manager, swarmSteps[1])
+		addStopSteps()
+		p.addCatchStep(u)
+	} else {
+		p.addUndoReadStep(u, lists.Filter(n.Sources, isReadEarly))
+		addStopSteps()
+		p.addUndoReadStep(u, slices.DeleteFunc(slices.Clone(n.Sources), isReadEarly))
+		p.AddNodeStep(manager, swarmSteps[1])
+	}
 
 	for i := first; i < len(p.Plan.Steps); i++ {
 		if s := &p.Plan.Steps[i]; s.Purpose() == document.ForBackup {
@@ -120,7 +128,7 @@ func (p *Planner) prepareUndo(r data.Restore) (_ *undoBackup, whyNone string) {
 		return storedUndo(stored, r, rollback), ""
 	case p.In.SkipBackup:
 		return nil, "you passed -skip-backup"
-	case hasReplaced, isContinuation && stored == nil:
+	case hasReplaced, isContinuation && stored == nil && state.NewestUndo(p.Cluster.Observed.Repositories, r.ID) == nil:
 		return nil, "the interrupted restore has left no backup of the current data"
 	case rollback != nil && len(rollback.UndoParts) == 0:
 		return nil, "no service or container of " + words.Some(rollback.Applications) + " is left"

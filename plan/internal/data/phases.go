@@ -27,6 +27,8 @@ type Planner struct {
 	Containers *ContainerChooser
 	// AddStopAndUndoSteps surrounds the steps that stop the workloads of a restore with the backup that undoes it.
 	AddStopAndUndoSteps func(r Restore, addStopSteps func())
+	// AddStoreChangesStep adds the step that completes that backup, if it needs one.
+	AddStoreChangesStep func()
 }
 
 // DestinationResolver determines where the sources of a backup are restored to, and whether they can be restored.
@@ -61,6 +63,7 @@ func (p *Planner) AddRestoreSteps(r Restore) {
 	p.AddStopAndUndoSteps(r, func() { p.AddRecordAndStopSteps(r) })
 	p.AddDumpAndDefinitionSteps(p.AddImageAndFileSteps(r))
 	p.AddRestartWorkloadsSteps(r)
+	p.AddStoreChangesStep()
 	p.AddWaitStep(r)
 	p.addProxyMiddlewareRestoreSteps(r)
 }

@@ -50,6 +50,8 @@ type machine struct {
 	staged map[string]*inode
 	// staging is the file system at stagingPath.
 	staging *inode
+	// undos has what the helper keeps for undos, by the ID of their backup.
+	undos map[string]*undoOnHost
 	// resticPasswords are keyed by the names of their files.
 	resticPasswords map[string]string
 
@@ -60,7 +62,7 @@ type machine struct {
 func (c *Cluster) newMachine(name, address string) *machine {
 	return &machine{cluster: c, name: name, hostname: name, address: address, machineID: c.newID()[:32], bootID: c.newID()[:32],
 		isUp: true, isEngineUp: true, root: newDirectory(), staging: newDirectory(), images: map[string]string{},
-		restarts: restarts{engineVersion: engineVersion}, resticPasswords: map[string]string{},
+		restarts: restarts{engineVersion: engineVersion}, resticPasswords: map[string]string{}, undos: map[string]*undoOnHost{},
 		volumes: map[string]volume.Volume{}, execs: map[string]execResult{}, staged: map[string]*inode{}}
 }
 

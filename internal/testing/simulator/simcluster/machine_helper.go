@@ -30,6 +30,9 @@ type helperRequest struct {
 	Settle  *struct{ Folders []string }
 	Changes []string
 	Archive *struct{ Folder string }
+	Catch   *undoRequest
+
+	PrepareCaught, DropCaught string
 }
 
 type observeRequest struct {
@@ -37,6 +40,7 @@ type observeRequest struct {
 	Source    host.DataSource
 	MayShrink []string
 	Owned     []state.OwnedPath
+	UndoID    string
 }
 
 type helperResponse struct {
@@ -45,6 +49,9 @@ type helperResponse struct {
 	Observed observation
 	Trees    []observation
 	Chunk    archiveChunk
+
+	IsCaught, HasChanges bool
+	Caught               map[string]observation
 }
 
 type archiveChunk struct {
@@ -60,6 +67,9 @@ type observation struct {
 	Size    changes.Size
 	Census  *source.FileStats
 	IsStill bool
+
+	Changes  []changes.Entry
+	RootName string
 
 	files   *inode
 	archive []byte
@@ -81,7 +91,7 @@ func (l *login) RunReadHelper(ctx context.Context, _, _ string, stdin io.Reader,
 			if err := l.do(ctx, "OpenSource", answer); err != nil {
 				response = helperResponse{ID: q.ID, Error: err.Error()}
 			}
-		} else if err := l.do(ctx, "ReadHelper request", answer); err != nil {
+		} else if err := l.do(ctx, q.callName(), answer); err != nil {
 			return err
 		}
 	}
@@ -96,6 +106,14 @@ func (l *login) answerHelper(m *machine, q helperRequest, observed map[string]ob
 	case q.Observe != nil:
 		response.Observed = m.observe(*q.Observe)
 		observed[q.Observe.Folder] = response.Observed
+		m.saveBaseline(*q.Observe, response.Observed)
+	case q.Catch != nil:
+		response.HasChanges, response.Error = m.catchChanges(*q.Catch)
+		response.IsCaught = true
+	case q.PrepareCaught != "":
+		response.Caught, response.Error = l.prepareCaughtChanges(m, q.PrepareCaught)
+	case q.DropCaught != "":
+		delete(m.undos, q.DropCaught)
 	case q.LayOut != nil:
 		l.laidOut = map[string]simrestic.File{}
 		for _, folder := range q.LayOut {

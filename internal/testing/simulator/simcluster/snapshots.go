@@ -50,6 +50,7 @@ func (m *machine) copyOfDisk() *machine {
 	disk := *m
 	disk.root, disk.staging, disk.records = m.root.image(), m.staging.image(), m.copyOfRecords()
 	disk.volumes, disk.images, disk.staged = maps.Clone(m.volumes), maps.Clone(m.images), maps.Clone(m.staged)
+	disk.undos = maps.Clone(m.undos)
 	disk.resticPasswords, disk.node.peers = maps.Clone(m.resticPasswords), slices.Clone(m.node.peers)
 	disk.containers = lists.Map(m.containers, func(o *container) *container { return new(*o) })
 	disk.stopEngine()

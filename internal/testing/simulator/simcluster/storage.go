@@ -95,7 +95,11 @@ func (*upload) Cancel()         {}
 
 func (b *bucket) Create(ctx context.Context, key string) (store.Writer, error) {
 	return &upload{commit: func(content []byte) error {
-		return b.do(ctx, "write", key, func(objects map[string]object) error {
+		name := key
+		if strings.HasSuffix(key, "/manifest.json") && bytes.Contains(content, []byte(`"undoes":`)) {
+			name += " of an undo"
+		}
+		return b.do(ctx, "write", name, func(objects map[string]object) error {
 			if part := b.process.cluster.storage.damagedWrites; part != "" && strings.Contains(key, part) {
 				content[len(content)/2] ^= 0xFF
 			}

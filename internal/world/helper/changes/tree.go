@@ -27,6 +27,8 @@ type Source struct {
 	DirsWithSkippedContent []string
 	// IsForArchive makes the baseline keep the names of all entries, which WriteArchive needs.
 	IsForArchive bool
+	// SavesBaseline makes the fingerprints the same in every process, which SaveBaseline needs.
+	SavesBaseline bool
 	// OnFirstWalkFile is called for each regular file of the first walk, from several goroutines. It may be nil.
 	OnFirstWalkFile func(relative string)
 	// NewPerWalkFileCallback is called before each walk, unless it is nil. The walk calls the returned function for each
@@ -115,6 +117,9 @@ func (t *ChangeTracker) fingerprintOf(name string, st *unix.Stat_t) fingerprint 
 	if name == t.singleFileName {
 		log = t.walFingerprint()
 	}
+	if t.SavesBaseline {
+		return log ^ portableFingerprint(name, t.stableInode(st), st)
+	}
 	return log ^ fingerprint(maphash.Comparable(fingerprintSeed, struct {
 		name              string
 		inode             uint64
@@ -134,6 +139,19 @@ func (t *ChangeTracker) stableInode(st *unix.Stat_t) uint64 {
 
 // RecordBaseline records the baseline state of a source's files. The caller must call Flush before the files are read.
 func RecordBaseline(s Source) (*ChangeTracker, error) {
+	t, err := newTracker(s)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.walk(t.addToBaseline); err != nil {
+		t.Close()
+		return nil, err
+	}
+	return t, nil
+}
+
+// newTracker opens a source, and returns its tracker with an empty baseline.
+func newTracker(s Source) (*ChangeTracker, error) {
 	var rootStat unix.Stat_t
 	if err := unix.Stat(s.Path, &rootStat); err != nil {
 		return nil, fmt.Errorf("%s can't be read: %w", s.Path, err)
@@ -153,10 +171,6 @@ func RecordBaseline(s Source) (*ChangeTracker, error) {
 	}
 	var err error
 	if t.root, err = os.OpenRoot(dir); err != nil {
-		return nil, err
-	}
-	if err := t.walk(t.addToBaseline); err != nil {
-		t.Close()
 		return nil, err
 	}
 	return t, nil

@@ -52,6 +52,11 @@ list_recoveries() {
 # no answer tells nothing of what is beside it.
 list_data_asides() {
 	bare=
+	for r in "$dir"/undo/*/changes; do
+		[ -d "$r" ] || continue
+		r=${r%/changes}
+		printf 'undo_changes=%s\n' "${r##*/}"
+	done
 	for r in "$dir"/restores/*/; do
 		r=${r%/}
 		[ -f "$r/meta" ] || continue
