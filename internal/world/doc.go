@@ -6,6 +6,7 @@
 //     checking a backup), locks, and reach (connections, and how many are used at once).
 //   - source makes consistent copies of data: it decides when to pause, read again or dump.
 //   - engine wraps Docker's API. It records, recreates, names and starts containers, services, networks and volumes.
+//   - keepalive keeps the connections to an engine open, and sends several queries in one round trip.
 //   - host runs commands on a host. It covers SSH and host keys, systemd units, and the shell scripts. The scripts
 //     probe the host, stop and fence its engine, swap restored data into place, and create a drill's sandbox with its
 //     resource limits.

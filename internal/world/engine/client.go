@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
 
+	"github.com/docker/docker/api/types"
 	"github.com/docker/docker/client"
 
 	"github.com/requeen/requeen/internal/base/runlog"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // Client speaks to one engine. Its calls may be made side by side.
@@ -17,6 +20,8 @@ type Client struct {
 	Node      string // whose engine it is, for the log
 	api       *client.Client
 	dial      *dialer
+	pool      *keepalive.Pool
+	ownsPool  bool
 	turn      chan struct{} // held while the API version is agreed on
 	agreed    bool
 	newest    string // version of the API that the engine has, which may be newer than api's
@@ -25,26 +30,39 @@ type Client struct {
 // New makes a client that reaches its engine by dial, which gives a stream to
 // the engine's socket. Nothing is dialled before the first call.
 func New(dial func(ctx context.Context) (net.Conn, error)) (*Client, error) {
-	if dial == nil {
+	c, err := NewShared(keepalive.Transport{Pool: new(keepalive.Pool), Dial: dial})
+	if err == nil {
+		c.ownsPool = true
+	}
+	return c, err
+}
+
+// NewShared makes a client whose connections, and the API version, outlive it in the transport's pool.
+func NewShared(transport keepalive.Transport) (*Client, error) {
+	if transport.Dial == nil {
 		return nil, errors.New("engine: no dialer was given")
 	}
-	d := newDialer(dial)
+	d := newDialer(transport.Dial)
+	transport.Dial = d.context
 	api, err := client.NewClientWithOpts(
-		client.WithDialContext(d.context),
+		client.WithHTTPClient(&http.Client{Transport: transport.HTTP(), CheckRedirect: client.CheckRedirect}),
 		client.WithAPIVersionNegotiation(),
 	)
 	if err != nil {
 		d.close()
 		return nil, err
 	}
-	return &Client{api: api, dial: d, turn: make(chan struct{}, 1)}, nil
+	return &Client{api: api, dial: d, pool: transport.Pool, turn: make(chan struct{}, 1)}, nil
 }
 
-// Close ends the idle connections and every dial that still hangs. A call that
+// Close ends the idle connections that it does not share, and every dial that still hangs. A call that
 // runs ends with its own context.
 func (c *Client) Close() error {
 	c.dial.close()
-	return c.api.Close()
+	if c.ownsPool {
+		c.pool.Close()
+	}
+	return nil
 }
 
 // agree settles the API version once. The vendor's client does so by itself,
@@ -60,9 +78,13 @@ func (c *Client) agree(ctx context.Context) error {
 	if c.agreed {
 		return nil
 	}
-	ping, err := c.api.Ping(ctx)
-	if err != nil && ping.APIVersion == "" {
-		return err
+	ping := types.Ping{APIVersion: c.pool.APIVersion()}
+	if ping.APIVersion == "" {
+		var err error
+		if ping, err = c.api.Ping(keepalive.WithoutPipeline(ctx)); err != nil && ping.APIVersion == "" {
+			return err
+		}
+		c.pool.SetAPIVersion(ping.APIVersion)
 	}
 	c.api.NegotiateAPIVersionPing(ping)
 	if c.newest = ping.APIVersion; c.newest == "" {
@@ -90,4 +112,14 @@ func call[T any](ctx context.Context, c *Client, what string, f func(context.Con
 // callWith is call for a function with one argument, such as the options of a list.
 func callWith[A, T any](ctx context.Context, c *Client, what string, f func(context.Context, A) (T, error), arg A) (T, error) {
 	return call(ctx, c, what, func(ctx context.Context) (T, error) { return f(ctx, arg) })
+}
+
+// callInto returns callWith as a step of keepalive.Pipeline, which stores the result.
+func callInto[A, T any](
+	result *T, c *Client, what string, f func(context.Context, A) (T, error), arg A,
+) func(context.Context) error {
+	return func(ctx context.Context) (err error) {
+		*result, err = callWith(ctx, c, what, f, arg)
+		return err
+	}
 }

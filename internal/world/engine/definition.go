@@ -14,6 +14,7 @@ import (
 	"github.com/docker/docker/api/types/volume"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // Definition is a standalone container as Docker reports it, together with the networks, volumes and image that it
@@ -76,17 +77,18 @@ type daemonObjects struct {
 }
 
 func (c *Client) listDaemonObjects(ctx context.Context) (s daemonObjects, err error) {
-	if s.containers, err = c.api.ContainerList(ctx, container.ListOptions{All: true}); err != nil {
+	var volumes volume.ListResponse
+	err = keepalive.Pipeline(ctx,
+		callInto(&s.containers, c, "list containers", c.api.ContainerList, container.ListOptions{All: true}),
+		callInto(&s.networks, c, "list networks", c.api.NetworkList, network.ListOptions{}),
+		callInto(&s.images, c, "list images", c.api.ImageList, image.ListOptions{Manifests: true}),
+		callInto(&volumes, c, "list volumes", c.api.VolumeList, volume.ListOptions{}),
+	)
+	if err != nil {
 		return s, err
 	}
-	if s.networks, err = c.api.NetworkList(ctx, network.ListOptions{}); err != nil {
-		return s, err
-	}
-	if s.images, err = c.listImagesAndRepointContainers(ctx, s.containers); err != nil {
-		return s, err
-	}
-	volumes, err := c.api.VolumeList(ctx, volume.ListOptions{})
 	s.volumes = volumes.Volumes
+	s.images, err = c.completeImagesAndRepointContainers(ctx, s.images, s.containers)
 	return s, err
 }
 

@@ -24,9 +24,7 @@ func newDialer(open func(context.Context) (net.Conn, error)) *dialer {
 	return d
 }
 
-// context is the form that the vendor's client wants; network and address are
-// the caller's affair.
-func (d *dialer) context(ctx context.Context, _, _ string) (net.Conn, error) {
+func (d *dialer) context(ctx context.Context) (net.Conn, error) {
 	if err := d.life.Err(); err != nil {
 		return nil, err
 	}

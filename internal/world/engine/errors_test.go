@@ -185,7 +185,7 @@ func TestCloseEndsDials(t *testing.T) {
 		})
 		ended := make(chan error)
 		go func() {
-			_, err := d.context(context.Background(), "", "")
+			_, err := d.context(context.Background())
 			ended <- err
 		}()
 		synctest.Wait()
@@ -198,7 +198,7 @@ func TestCloseEndsDials(t *testing.T) {
 		if _, err := there.Read(make([]byte, 1)); err == nil {
 			t.Error("the connection is open")
 		}
-		if _, err := d.context(context.Background(), "", ""); err == nil {
+		if _, err := d.context(context.Background()); err == nil {
 			t.Error("dialled after the end")
 		}
 	})

@@ -12,14 +12,12 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// listImagesAndRepointContainers lists the Docker daemon's images, including the hidden ones that containers use.
+// completeImagesAndRepointContainers adds to the Docker daemon's list of images the hidden ones that containers use.
 // containerd's store forgets a container's image when its tag is rebuilt, even without changes. If the tag still has
-// the container's manifest, listImagesAndRepointContainers updates the entry in containers to refer to the tag's image.
-func (c *Client) listImagesAndRepointContainers(ctx context.Context, containers []container.Summary) ([]image.Summary, error) {
-	images, err := c.api.ImageList(ctx, image.ListOptions{Manifests: true})
-	if err != nil {
-		return nil, err
-	}
+// the container's manifest, the entry in containers is updated to refer to the tag's image.
+func (c *Client) completeImagesAndRepointContainers(
+	ctx context.Context, images []image.Summary, containers []container.Summary,
+) ([]image.Summary, error) {
 	for i := range containers {
 		o := &containers[i]
 		isItsImage := func(listed image.Summary) bool { return listed.ID == o.ImageID }
@@ -27,7 +25,9 @@ func (c *Client) listImagesAndRepointContainers(ctx context.Context, containers 
 			continue
 		}
 		// Docker's list omits an untagged image that is the parent of another image.
-		hidden, err := c.api.ImageInspect(ctx, o.ImageID)
+		hidden, err := call(ctx, c, "inspect image", func(ctx context.Context) (image.InspectResponse, error) {
+			return c.api.ImageInspect(ctx, o.ImageID)
+		})
 		if err == nil {
 			images = append(images, image.Summary{
 				ID: hidden.ID, RepoTags: hidden.RepoTags, RepoDigests: hidden.RepoDigests, Size: hidden.Size,

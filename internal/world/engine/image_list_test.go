@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/image"
 )
 
 func TestImagesOfContainerdsStore(t *testing.T) {
@@ -17,7 +18,10 @@ func TestImagesOfContainerdsStore(t *testing.T) {
 		"GET /containers/changed/json": {body: `{"Config":{"Image":"app"},"ImageManifestDescriptor":{"digest":"sha256:other"}}`},
 	}).client()
 	containers := []container.Summary{{ID: "same", ImageID: "sha256:old"}, {ID: "changed", ImageID: "sha256:old"}}
-	images, err := c.listImagesAndRepointContainers(t.Context(), containers)
+	images, err := c.api.ImageList(t.Context(), image.ListOptions{Manifests: true})
+	if err == nil {
+		images, err = c.completeImagesAndRepointContainers(t.Context(), images, containers)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

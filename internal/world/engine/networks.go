@@ -13,20 +13,17 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // swarmNetworks lists the networks of swarm scope. While the swarm has no leader an engine
 // leaves them out and says nothing of it, so a list that fails then is asked for before and
 // after.
 func (c *Client) swarmNetworks(ctx context.Context) ([]network.Summary, error) {
-	if err := c.hasLeader(ctx); err != nil {
-		return nil, err
-	}
-	list, err := callWith(ctx, c, "list networks", c.api.NetworkList, network.ListOptions{Filters: filters.NewArgs(filters.Arg("scope", "swarm"))})
-	if err != nil {
-		return nil, err
-	}
-	return list, c.hasLeader(ctx)
+	var list []network.Summary
+	ofSwarm := network.ListOptions{Filters: filters.NewArgs(filters.Arg("scope", "swarm"))}
+	err := keepalive.Pipeline(ctx, c.hasLeader, callInto(&list, c, "list networks", c.api.NetworkList, ofSwarm), c.hasLeader)
+	return list, err
 }
 
 // noService is a name that no service has.

@@ -11,9 +11,11 @@ import (
 // Nodes is the swarm's list of nodes alone, sorted by ID, without their running
 // tasks: what a wait asks for, over and over.
 func (c *Client) Nodes(ctx context.Context) ([]state.SwarmNode, error) {
-	var s state.Swarm
-	if err := c.addNodes(ctx, &s, swarm.TLSInfo{}); err != nil {
+	nodes, err := callWith(ctx, c, "list nodes", c.api.NodeList, swarm.NodeListOptions{})
+	if err != nil {
 		return nil, err
 	}
+	var s state.Swarm
+	describeNodes(&s, nodes, swarm.TLSInfo{})
 	return s.Nodes, nil
 }

@@ -11,27 +11,40 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/volume"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
 // ListStorage lists the Docker daemon's volumes, containers and images. The caller has to fill in the result's Paths.
 func (c *Client) ListStorage(ctx context.Context) (state.Storage, error) {
 	var s state.Storage
+	var (
+		containers []container.Summary
+		volumes    volume.ListResponse
+		images     []image.Summary
+	)
 	// Containers are listed first, so that the volumes and the image of a new container are listed too.
-	containers, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
+	err := keepalive.Pipeline(ctx,
+		callInto(&containers, c, "list containers", c.api.ContainerList, container.ListOptions{All: true}),
+		callInto(&volumes, c, "list volumes", c.api.VolumeList, volume.ListOptions{}),
+		callInto(&images, c, "list images", c.api.ImageList, image.ListOptions{Manifests: true}),
+	)
 	if err != nil {
 		return s, err
 	}
-	volumes, err := callWith(ctx, c, "list volumes", c.api.VolumeList, volume.ListOptions{})
-	if err != nil {
+	if images, err = c.completeImagesAndRepointContainers(ctx, images, containers); err != nil {
 		return s, err
 	}
-	images, err := callWith(ctx, c, "list images", c.listImagesAndRepointContainers, containers)
+	containers = slices.DeleteFunc(containers, func(o container.Summary) bool {
+		return o.Labels[LabelRecovery] != "" || isHolderContainer(o)
+	})
+	areTemporary, err := keepalive.Map(ctx, containers, c.isOneOffOrLeftoverContainer)
 	if err != nil {
 		return s, err
 	}
@@ -41,15 +54,8 @@ func (c *Client) ListStorage(ctx context.Context) (state.Storage, error) {
 			devices[v.Name] = toLocalVolume(v).Device
 		}
 	}
-	for _, o := range containers {
-		if o.Labels[LabelRecovery] != "" || isHolderContainer(o) {
-			continue
-		}
-		isTemporary, err := c.isOneOffOrLeftoverContainer(ctx, o)
-		if err != nil {
-			return s, err
-		}
-		one := toLocalContainer(o, isTemporary)
+	for at, o := range containers {
+		one := toLocalContainer(o, areTemporary[at])
 		for i, m := range one.Mounts {
 			isMounted[m.Source] = true
 			one.Mounts[i].Device = devices[m.Source]

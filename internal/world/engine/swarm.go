@@ -7,11 +7,13 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/statemgr"
 	"github.com/requeen/requeen/internal/world/clusterlock"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
@@ -19,27 +21,49 @@ import (
 // with its running tasks, and how many objects there are. SeenFrom, UnlockKeyKnown and
 // statemgr.Refresh are left to the caller, and the time in Lock is the leader's.
 //
-// The listings are made one after another over one connection, which matters
-// where each connection is a session on an ssh connection with few of them.
+// The listings are made one after another over one connection, in one round trip.
 // They are not one transaction: a swarm that changes meanwhile is seen in
 // between. Tasks of attached networks and plugins are not listed by engines
 // unless named, and not counted here.
 func (c *Client) Swarm(ctx context.Context) (state.Swarm, error) {
-	cluster, err := call(ctx, c, "inspect swarm", c.api.SwarmInspect)
+	var (
+		cluster  swarm.Swarm
+		nodes    []swarm.Node
+		services []swarm.Service
+		tasks    []swarm.Task
+		networks []network.Summary
+		secrets  []swarm.Secret
+		configs  []swarm.Config
+	)
+	err := keepalive.Pipeline(ctx,
+		func(ctx context.Context) (err error) {
+			cluster, err = call(ctx, c, "inspect swarm", c.api.SwarmInspect)
+			return err
+		},
+		callInto(&nodes, c, "list nodes", c.api.NodeList, swarm.NodeListOptions{}),
+		callInto(&services, c, "list services", c.api.ServiceList, swarm.ServiceListOptions{}),
+		callInto(&tasks, c, "list tasks", c.api.TaskList, swarm.TaskListOptions{}), // all of them are counted
+		func(ctx context.Context) (err error) {
+			networks, err = c.swarmNetworks(ctx)
+			return err
+		},
+		callInto(&secrets, c, "list secrets", c.api.SecretList, swarm.SecretListOptions{}),
+		callInto(&configs, c, "list configs", c.api.ConfigList, swarm.ConfigListOptions{}),
+	)
 	if err != nil {
 		return state.Swarm{}, err
 	}
 	s := swarmOf(cluster)
-	if err := c.addNodes(ctx, &s, cluster.TLSInfo); err != nil {
-		return state.Swarm{}, err
+	describeNodes(&s, nodes, cluster.TLSInfo)
+	DescribeServices(&s, services, tasks)
+	for _, o := range secrets {
+		seen(&s, o.Version)
 	}
-	for _, list := range []func(context.Context, *state.Swarm) error{
-		c.addServicesAndTasks, c.addNetworks, c.addSecrets, c.addConfigs,
-	} {
-		if err := list(ctx, &s); err != nil {
-			return state.Swarm{}, err
-		}
+	for _, o := range configs {
+		seen(&s, o.Version)
 	}
+	// The API tells no version of networks, and leaves out the predefined ones that the raft log holds too.
+	s.Objects.Networks, s.Objects.Secrets, s.Objects.Configs = len(networks), len(secrets), len(configs)
 	return s, nil
 }
 
@@ -75,12 +99,8 @@ func swarmOf(cluster swarm.Swarm) state.Swarm {
 	}
 }
 
-// addNodes lists the nodes. ca names the issuer of new certificates.
-func (c *Client) addNodes(ctx context.Context, s *state.Swarm, ca swarm.TLSInfo) error {
-	nodes, err := callWith(ctx, c, "list nodes", c.api.NodeList, swarm.NodeListOptions{})
-	if err != nil {
-		return err
-	}
+// describeNodes writes a manager's list of nodes into a swarm. ca names the issuer of new certificates.
+func describeNodes(s *state.Swarm, nodes []swarm.Node, ca swarm.TLSInfo) {
 	for _, n := range nodes {
 		node := NodeOf(n)
 		node.OldCertificate = s.RootRotating && !slices.Equal(n.Description.TLSInfo.CertIssuerPublicKey, ca.CertIssuerPublicKey)
@@ -89,7 +109,6 @@ func (c *Client) addNodes(ctx context.Context, s *state.Swarm, ca swarm.TLSInfo)
 	}
 	sort.Slice(s.Nodes, func(i, j int) bool { return s.Nodes[i].ID < s.Nodes[j].ID })
 	s.Objects.Nodes = len(nodes)
-	return nil
 }
 
 // NodeOf returns an entry of the swarm's list of nodes.
@@ -116,18 +135,6 @@ func NodeOf(n swarm.Node) state.SwarmNode {
 		node.Leader = m.Leader
 	}
 	return node
-}
-
-// addServicesAndTasks takes all tasks in one listing without a filter: the number of all
-// of them is wanted besides the number of those that run on each node.
-func (c *Client) addServicesAndTasks(ctx context.Context, s *state.Swarm) error {
-	services, err := callWith(ctx, c, "list services", c.api.ServiceList, swarm.ServiceListOptions{})
-	if err != nil {
-		return err
-	}
-	tasks, err := callWith(ctx, c, "list tasks", c.api.TaskList, swarm.TaskListOptions{})
-	DescribeServices(s, services, tasks)
-	return err
 }
 
 // DescribeServices writes into a swarm with its nodes all that a manager's lists of services and tasks say.
@@ -161,32 +168,6 @@ func DescribeServices(s *state.Swarm, services []swarm.Service, tasks []swarm.Ta
 	}
 	s.Objects.Services, s.Objects.Tasks = len(services), len(tasks)
 	s.Applications = swarmobjects.Applications(services, tasks)
-}
-
-// addNetworks counts the networks of swarm scope; the API tells no version of
-// them, and leaves out the predefined ones that the raft log holds too.
-func (c *Client) addNetworks(ctx context.Context, s *state.Swarm) error {
-	list, err := c.swarmNetworks(ctx)
-	s.Objects.Networks = len(list)
-	return err
-}
-
-func (c *Client) addSecrets(ctx context.Context, s *state.Swarm) error {
-	list, err := callWith(ctx, c, "list secrets", c.api.SecretList, swarm.SecretListOptions{})
-	for _, o := range list {
-		seen(s, o.Version)
-	}
-	s.Objects.Secrets = len(list)
-	return err
-}
-
-func (c *Client) addConfigs(ctx context.Context, s *state.Swarm) error {
-	list, err := callWith(ctx, c, "list configs", c.api.ConfigList, swarm.ConfigListOptions{})
-	for _, o := range list {
-		seen(s, o.Version)
-	}
-	s.Objects.Configs = len(list)
-	return err
 }
 
 // seen lifts the highest version seen, of an object that is no task.

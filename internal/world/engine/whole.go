@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/client"
@@ -75,9 +74,7 @@ func (c *Client) askWith(ctx context.Context, header http.Header, method, path s
 	if err != nil {
 		return nil, err
 	}
-	// Connections are pooled by the URL's host. With another one than the vendor's, a client would need two
-	// connections, and a host with sudo has only four for all clients.
-	req.URL.Host, req.Header = strings.TrimPrefix(c.api.DaemonHost(), "unix://"), header
+	req.Header = header
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // PrepareSocketRelay uploads the helper binary if the host needs it to relay socket connections, so that a later dial
@@ -23,6 +24,8 @@ func (h *Host) PrepareSocketRelay(ctx context.Context) error {
 
 // DialSocket connects to a Unix socket on the host. It uses SSH forwarding if the login user can reach the socket. If
 // the user has to become root, or sshd forwards nothing, the helper binary relays the connection as root.
+//
+// That sshd forwards nothing shows only when the first connection is read, as ssh.ErrNotForwarded. Dial again then.
 func (h *Host) DialSocket(ctx context.Context, path string) (net.Conn, error) {
 	if !filepath.IsAbs(path) || strings.ContainsAny(path, ":\n") {
 		return nil, fmt.Errorf("%s: %q is not the path of a socket", h.Target().Name, path)
@@ -31,12 +34,20 @@ func (h *Host) DialSocket(ctx context.Context, path string) (net.Conn, error) {
 		return h.dialSocketThroughHelper(ctx, path)
 	}
 	conn, err := h.DialUnix(ctx, path)
-	if !errors.Is(err, ssh.ErrNotForwarded) {
-		return conn, err
+	if errors.Is(err, ssh.ErrNotForwarded) {
+		return h.dialSocketWithoutForwarding(ctx, path)
 	}
-	// The helper also reports why the socket itself does not answer.
+	return conn, err
+}
+
+// EngineConnections returns the idle connections to the host's Docker daemon, which all of a command's clients share.
+func (h *Host) EngineConnections() *keepalive.Pool { return &h.engineConnections }
+
+// dialSocketWithoutForwarding is the fallback for an sshd that has refused to forward a socket. The helper also reports
+// why the socket itself does not answer.
+func (h *Host) dialSocketWithoutForwarding(ctx context.Context, path string) (net.Conn, error) {
 	h.needsSocketRelay.Store(true)
-	conn, err = h.dialSocketThroughHelper(ctx, path)
+	conn, err := h.dialSocketThroughHelper(ctx, path)
 	if err != nil {
 		return nil, fmt.Errorf("sshd on %s does not forward connections to %s (AllowTcpForwarding, "+
 			"AllowStreamLocalForwarding or DisableForwarding in sshd_config, or restrict in authorized_keys), "+

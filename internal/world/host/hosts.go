@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/world/host/scripts"
 	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // Options holds the settings that all hosts of a Pool share.
@@ -53,6 +54,7 @@ type Host struct {
 	lastUploadProgressAt atomic.Pointer[time.Time]
 	// cachedEngineSocket is the engine's API socket as the last Probe found it.
 	cachedEngineSocket atomic.Pointer[engineSocket]
+	engineConnections  keepalive.Pool
 	// uploadLock is a lock. It is held while the path of the helper or of restic is read, and while their binaries are
 	// uploaded.
 	uploadLock chan struct{}
@@ -89,6 +91,14 @@ func NewPool(targets []ssh.Target, o Options) (*Pool, error) {
 func (p *Pool) Host(name string) (*Host, bool) {
 	h, ok := p.hosts[name]
 	return h, ok
+}
+
+// Close ends all connections.
+func (p *Pool) Close() error {
+	for _, h := range p.hosts {
+		h.engineConnections.Close()
+	}
+	return p.Pool.Close()
 }
 
 // stateDir returns the directory in which requeen stores its files on a host.

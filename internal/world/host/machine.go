@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // MachineProvider provides the hosts that one command works with. Pool implements it with SSH.
@@ -60,6 +61,7 @@ type Connection interface {
 	UseSeparateBulkConnections()
 	EngineSocket(ctx context.Context, service string) (string, error)
 	DialSocket(ctx context.Context, path string) (net.Conn, error)
+	EngineConnections() *keepalive.Pool
 	DialTCP(ctx context.Context, addr string) (ssh.TCPAnswer, error)
 	DialTCPAll(ctx context.Context, addrs []string) (map[string]ssh.TCPAnswer, error)
 	WhileListening(ctx context.Context, port string, f func()) error

@@ -19,8 +19,11 @@ func (l *look) account(parent context.Context, m machine, r *row) {
 	ctx, cancel := moving(parent, l.o.SwarmTimeout, r.heard.time)
 	defer cancel()
 	defer time.AfterFunc(l.o.HostTimeout, func() { l.slow(r.host.Name, m) }).Stop()
-	r.asked = true
-	r.account, r.err = within(ctx, r.engine.Swarm)
+	account, err := within(ctx, r.engine.Swarm)
+	if !r.host.Engine.ControlAvailable { // It was asked in advance.
+		return
+	}
+	r.asked, r.account, r.err = true, account, err
 	if r.err != nil && ctx.Err() != nil {
 		r.err = context.Cause(ctx)
 	}

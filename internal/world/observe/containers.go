@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // containers asks every engine that runs for the containers of its tasks, where
@@ -19,23 +20,31 @@ func (l *look) containers(ctx context.Context, rows []row, swarm *state.Swarm, t
 		if r.engine == nil {
 			continue
 		}
+		var steps []func(context.Context) error
 		if tasks {
-			wg.Go(func() {
+			steps = append(steps, func(ctx context.Context) error {
 				r.host.Containers, r.host.ContainersLooked = listed(ctx, l, r.engine.Containers)
+				return nil
 			})
 		}
-		if e := &r.host.Engine; e.Containers > tasksOn(swarm, e.NodeID) {
-			wg.Go(func() {
+		e := &r.host.Engine
+		if runsOthers := e.Containers > tasksOn(swarm, e.NodeID); runsOthers && r.isRunningKnown {
+			e.Containers = counted(r.running, swarm, e.NodeID)
+		} else if runsOthers {
+			steps = append(steps, func(ctx context.Context) error {
 				if running, looked := listed(ctx, l, r.engine.Running); looked == state.Present {
 					e.Containers = counted(running, swarm, e.NodeID)
 				}
+				return nil
 			})
 		}
 		if l.o.VolumeHolders {
-			wg.Go(func() {
+			steps = append(steps, func(ctx context.Context) error {
 				r.host.VolumeHolders, r.host.VolumeHoldersLooked = listed(ctx, l, r.engine.VolumeHolders)
+				return nil
 			})
 		}
+		wg.Go(func() { _ = keepalive.Pipeline(ctx, steps...) }) // no step fails
 	}
 	wg.Wait()
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -29,8 +30,13 @@ func (l *look) volumes(ctx context.Context, rows []row) {
 		}
 		slices.Sort(names)
 		wg.Go(func() {
-			for _, name := range names {
-				r.host.Volumes = append(r.host.Volumes, l.volume(ctx, r, name))
+			r.host.Volumes, _ = keepalive.Map(ctx, names, func(ctx context.Context, name string) (state.Volume, error) {
+				return l.volume(ctx, r, name), nil
+			})
+			for i := 1; i < len(names); i++ {
+				if r.host.Volumes[i].Problem != nil { // It may only have waited behind a volume whose plugin hangs.
+					r.host.Volumes[i] = l.volume(ctx, r, names[i])
+				}
 			}
 		})
 	}

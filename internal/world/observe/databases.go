@@ -28,14 +28,12 @@ func withOneRetry[T any](
 	return result, err
 }
 
-// addRunningDatabaseServers adds the host's running database servers to storage, or marks them as unknown. The list is
-// for a plan to show; a backup detects the servers again.
-func (l *look) addRunningDatabaseServers(ctx context.Context, m machine, storage *state.Storage) {
-	found, err := withOneRetry(ctx, l.o.HostTimeout, func(ctx context.Context) (host.DatabaseReport, error) {
+// findDatabaseServers returns the host's running database servers. The list is for a plan to show; a backup detects the
+// servers again.
+func (l *look) findDatabaseServers(ctx context.Context, m machine) (host.DatabaseReport, error) {
+	return withOneRetry(ctx, l.o.HostTimeout, func(ctx context.Context) (host.DatabaseReport, error) {
 		return m.FindDatabases(ctx, "")
 	})
-	storage.Databases = found.Servers
-	storage.AreDatabasesUnknown = err != nil
 }
 
 // addSQLiteLogsLostOnStop records, for each task that a backup would stop, an SQLite write-ahead log that would be lost with the

@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/requeen/requeen/internal/application/applications"
@@ -33,8 +34,11 @@ func (l *look) observeDataDirectories(
 	ctx context.Context, m machine, s *state.State, h *state.Host, identifiers identifiersByLocation,
 ) (list []state.LocalDirectory) {
 	wanted := applications.DataDirectories(s.Swarm, h)
-	report := l.identifyDirectories(ctx, m, wanted)
+	var report host.DirectoryIdentityReport
+	var identifying sync.WaitGroup
+	identifying.Go(func() { report = l.identifyDirectories(ctx, m, wanted) })
 	withoutDatabase := l.sourceIDsWithoutTheirDatabase(ctx, m, wanted, identifiers)
+	identifying.Wait()
 	for _, d := range wanted {
 		identity := report.IdentityByPath[d.Path.Path]
 		if d.Path.Server != "" {

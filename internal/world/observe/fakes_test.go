@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -164,9 +165,10 @@ type fakeEngine struct {
 
 // fakeClient is a client of the engine to which its dialer leads.
 type fakeClient struct {
-	dial func(context.Context) (net.Conn, error)
-	to   atomic.Pointer[fakeEngine]
-	conn atomic.Pointer[net.Conn]
+	dial   keepalive.DialFunc
+	onRead func()
+	to     atomic.Pointer[fakeEngine]
+	conn   atomic.Pointer[net.Conn]
 }
 
 func (c *fakeClient) Info(ctx context.Context) (state.Engine, error) {
@@ -175,7 +177,7 @@ func (c *fakeClient) Info(ctx context.Context) (state.Engine, error) {
 		return state.Engine{}, err
 	}
 	c.conn.Store(&conn)
-	e := conn.(heardConn).Conn.(fakeConn).to
+	e := conn.(fakeConn).to
 	c.to.Store(e)
 	if e.onInfo != nil {
 		if err := e.onInfo(ctx); err != nil {
@@ -190,7 +192,7 @@ func (c *fakeClient) IsActiveWorker(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	e := conn.(heardConn).Conn.(fakeConn).to
+	e := conn.(fakeConn).to
 	c.to.Store(e)
 	return e.info.Active() && !e.info.ControlAvailable, e.infoErr
 }
@@ -209,6 +211,7 @@ func (c *fakeClient) Swarm(ctx context.Context) (state.Swarm, error) {
 		if _, err := (*c.conn.Load()).Read(nil); err != nil {
 			return state.Swarm{}, err
 		}
+		c.onRead()
 	}
 	if e.onSwarm != nil {
 		if err := e.onSwarm(ctx); err != nil {
@@ -331,8 +334,8 @@ func (w *world) ports() ports {
 			m, ok := w.machines[name]
 			return m, ok
 		},
-		engine: func(_ string, dial func(context.Context) (net.Conn, error)) (engineAPI, error) {
-			return &fakeClient{dial: dial}, nil
+		engine: func(_ string, transport keepalive.Transport) (engineAPI, error) {
+			return &fakeClient{dial: transport.Dial, onRead: transport.OnRead}, nil
 		},
 		inspect: func(pem []byte) (string, string, string, time.Time, error) {
 			if string(pem) == "broken" {
@@ -401,3 +404,5 @@ func (c *fakeClient) RunAsDatabaseUser(context.Context, state.LocalDatabase, []s
 }
 
 func (r *fakeRepository) WALStreams(context.Context) ([]state.WALStream, error) { return nil, nil }
+
+func (m *fakeMachine) EngineConnections() *keepalive.Pool { return new(keepalive.Pool) }

@@ -3,7 +3,6 @@ package observe
 import (
 	"context"
 	"io"
-	"net"
 	"sync/atomic"
 	"time"
 )
@@ -24,18 +23,6 @@ func (l *lastByte) time() time.Time {
 		return *at
 	}
 	return time.Time{}
-}
-
-// heardConn notes when something comes from an engine.
-type heardConn struct {
-	net.Conn
-	last *lastByte
-}
-
-func (c heardConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	c.last.got(n)
-	return n, err
 }
 
 // heardMachine notes when something comes of its swarm directory.

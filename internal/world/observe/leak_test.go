@@ -18,6 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/statefile"
 	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/internal/world/raftdir/raftdirtest"
 	"github.com/requeen/requeen/schema"
 )
@@ -41,7 +42,7 @@ var answers = map[string]string{
 }
 
 // secretEngine is a real client of an engine that tells all of answers.
-func secretEngine(t *testing.T) func(string, func(context.Context) (net.Conn, error)) (engineAPI, error) {
+func secretEngine(t *testing.T) func(string, keepalive.Transport) (engineAPI, error) {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "rq") // t.TempDir can be too long for a socket
 	if err != nil {
@@ -69,7 +70,7 @@ func secretEngine(t *testing.T) func(string, func(context.Context) (net.Conn, er
 	server.Listener = listener
 	server.Start()
 	t.Cleanup(server.Close)
-	return func(string, func(context.Context) (net.Conn, error)) (engineAPI, error) {
+	return func(string, keepalive.Transport) (engineAPI, error) {
 		c, err := engine.New(func(ctx context.Context) (net.Conn, error) {
 			var d net.Dialer
 			return d.DialContext(ctx, "unix", socket)

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -17,7 +18,7 @@ import (
 // the packages that reach the world.
 type ports struct {
 	machine    func(name string) (machine, bool)
-	engine     func(node string, dial func(context.Context) (net.Conn, error)) (engineAPI, error)
+	engine     func(node string, transport keepalive.Transport) (engineAPI, error)
 	inspect    func(certificate []byte) (clusterID, role, nodeID string, expiry time.Time, err error)
 	repository func(ctx context.Context, cluster string, r schema.Repository, o Options) (repositoryAPI, error)
 	restic     func() state.Restic // of this machine; nil: it has none
@@ -42,6 +43,7 @@ type machine interface {
 	// Took is when the host last took a part of that, zero where nothing was sent.
 	Took() time.Time
 	DialSocket(ctx context.Context, path string) (net.Conn, error)
+	EngineConnections() *keepalive.Pool
 	// OpenLive streams certificates, snapshots and raft log as a tar archive.
 	OpenLive(ctx context.Context, swarmDir string) (io.ReadCloser, error)
 	RegistryLogin(ctx context.Context, reference string) string

@@ -31,6 +31,9 @@ type row struct {
 	account    state.Swarm
 	err        error // of the account
 	probedAt   time.Time
+	// running holds the containers that ran when the engine gave its account, if isRunningKnown.
+	running        []state.Container
+	isRunningKnown bool
 }
 
 func byName(a, b row) int { return cmp.Compare(a.host.Name, b.host.Name) }
@@ -56,7 +59,7 @@ func (l *look) row(ctx context.Context, n schema.Node) row {
 		}
 	}
 	l.reach(ctx, n, m, &r)
-	if r.engine != nil && r.host.Engine.ControlAvailable {
+	if r.engine != nil && r.host.Engine.ControlAvailable && !r.asked {
 		l.account(ctx, m, &r)
 	}
 	return r
@@ -73,6 +76,8 @@ func (l *look) reach(ctx context.Context, n schema.Node, m machine, r *row) {
 		return
 	}
 	r.host.HostKey = m.HostKey()
+	early := l.askOverIdleConnection(ctx, m, *r)
+	defer early.discard()
 	f, err := l.probe(ctx, n, m, "")
 	if l.failed(ctx, &r.host, unfinished(err)) && !errors.Is(err, host.ErrIncomplete) {
 		return
@@ -81,7 +86,7 @@ func (l *look) reach(ctx context.Context, n schema.Node, m machine, r *row) {
 	l.take(&r.host, f)
 	r.root, r.rootTold, r.otherRoots, r.socket, r.noSocket = f.dataRoot, f.rootTold, f.otherRoots, f.socket, f.noSocket
 	r.probedAt = f.probedAt
-	l.info(ctx, m, r)
+	l.info(ctx, m, r, early)
 	l.elsewhere(ctx, n, m, r, f)
 }
 

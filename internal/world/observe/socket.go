@@ -16,8 +16,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// info asks the engine for its account of itself, unless asking could start it.
-func (l *look) info(parent context.Context, m machine, r *row) {
+// info asks the engine for its account of itself, unless asking could start it. It prefers the early answer.
+func (l *look) info(parent context.Context, m machine, r *row, early *earlyAnswer) {
 	down, may := notDialled(r.host.Name, r.host.Service)
 	if r.noSocket != nil && (may || down.Answered == state.Unknown) {
 		down, may = state.Engine{Problem: r.noSocket}, false
@@ -26,22 +26,15 @@ func (l *look) info(parent context.Context, m machine, r *row) {
 		r.host.Engine = down
 		return
 	}
-	if !l.ready(parent, m, r) {
-		return
-	}
-	r.heard = new(lastByte)
-	e, err := l.ports.engine(r.host.Name, func(ctx context.Context) (net.Conn, error) {
-		conn, err := m.DialSocket(ctx, r.socket)
-		if err != nil {
-			return nil, err
+	isAnswered, err := early.moveInto(r)
+	if !isAnswered {
+		if !l.ready(parent, m, r) {
+			return
 		}
-		return heardConn{conn, r.heard}, nil
-	})
+		err = l.queryEngine(parent, m, r, func(ctx context.Context) (net.Conn, error) { return m.DialSocket(ctx, r.socket) })
+	}
 	if err == nil {
-		r.engine = e
-		ctx, cancel := bounded(parent, l.o.SilentTimeout)
-		defer cancel()
-		err = l.o.WorkerEngines.readInfo(ctx, r)
+		l.o.WorkerEngines.remember(r)
 	}
 	r.silent = err != nil && errors.Is(err, context.DeadlineExceeded)
 	if err != nil && parent.Err() == nil {

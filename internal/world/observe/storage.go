@@ -59,9 +59,18 @@ func (l *look) observeHostStorage(
 ) {
 	call, cancel := moving(ctx, max(l.o.SwarmTimeout, l.o.HostTimeout), r.heard.time)
 	defer cancel()
-	storage, err := within(call, r.engine.ListStorage)
 	m, reached := l.ports.machine(r.host.Name)
-	if err != nil || !reached {
+	if !reached {
+		return
+	}
+	findDatabases := sync.OnceValues(func() (host.DatabaseReport, error) { return l.findDatabaseServers(ctx, m) })
+	if swarm != nil && r.host.Engine.Containers > 0 {
+		var finding sync.WaitGroup
+		defer finding.Wait()
+		finding.Go(func() { _, _ = findDatabases() })
+	}
+	storage, err := within(call, r.engine.ListStorage)
+	if err != nil {
 		return
 	}
 	r.host.Storage = &storage
@@ -73,7 +82,8 @@ func (l *look) observeHostStorage(
 		return
 	}
 	if len(storage.Containers) > 0 {
-		l.addRunningDatabaseServers(ctx, m, &storage)
+		found, err := findDatabases()
+		storage.Databases, storage.AreDatabasesUnknown = found.Servers, err != nil
 		l.addWALServers(ctx, r.engine, &storage)
 	}
 	lookUpIncompleteImagesInRegistries(ctx, m, r.engine, swarm, &storage)

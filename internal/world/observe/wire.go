@@ -3,7 +3,6 @@ package observe
 import (
 	"context"
 	"errors"
-	"net"
 
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/lock"
@@ -11,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/internal/world/raftdir"
 	"github.com/requeen/requeen/schema"
 )
@@ -53,8 +53,8 @@ func wire(pool host.MachineProvider) ports {
 			h, ok := pool.Machine(name)
 			return wiredHost{h}, ok
 		},
-		engine: func(node string, dial func(context.Context) (net.Conn, error)) (engineAPI, error) {
-			c, err := engine.New(dial)
+		engine: func(node string, transport keepalive.Transport) (engineAPI, error) {
+			c, err := engine.NewShared(transport)
 			if err != nil {
 				return nil, err
 			}

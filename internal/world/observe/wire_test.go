@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -72,7 +73,7 @@ func TestReadThroughTheRealPackages(t *testing.T) {
 
 func TestWiredEngine(t *testing.T) {
 	p := wire(new(host.Pool))
-	if e, err := p.engine("m1", nil); e != nil || err == nil {
+	if e, err := p.engine("m1", keepalive.Transport{}); e != nil || err == nil {
 		t.Errorf("%v, %v", e, err)
 	}
 	if _, _, _, _, err := p.inspect([]byte("no PEM")); err == nil {

@@ -21,26 +21,33 @@ type cachedEngineInfo struct {
 	probedAt time.Time // probedAt identifies the probe that preceded the answer.
 }
 
+// mayReuse reports whether readInfo may get by with a ping, if the host's probe is reused too. c may be nil.
+func (c *WorkerEngineCache) mayReuse(ctx context.Context, node string) bool {
+	return c != nil && host.AllowsCachedWorkerProbes(ctx) && !c.byNode.Get(node).probedAt.IsZero()
+}
+
 // readInfo sets the engine information of a row's host. c may be nil.
 func (c *WorkerEngineCache) readInfo(ctx context.Context, r *row) error {
-	if c == nil || r.probedAt.IsZero() {
+	if c == nil {
 		return r.asks(ctx)
 	}
-	last := c.byNode.LoadAndDelete(r.host.Name)
-	if host.AllowsCachedWorkerProbes(ctx) && last.probedAt.Equal(r.probedAt) {
+	mayReuse := c.mayReuse(ctx, r.host.Name)
+	if last := c.byNode.LoadAndDelete(r.host.Name); mayReuse && last.probedAt.Equal(r.probedAt) {
 		isActiveWorker, err := within(ctx, r.engine.IsActiveWorker)
 		if err != nil {
 			return err
 		}
 		if isActiveWorker {
 			r.host.Engine = last.info
-			c.byNode.Set(r.host.Name, last)
 			return nil
 		}
 	}
-	err := r.asks(ctx)
-	if e := r.host.Engine; err == nil && e.Active() && !e.ControlAvailable {
+	return r.asks(ctx)
+}
+
+// remember stores the engine information of a row's host, if that is a worker. c may be nil.
+func (c *WorkerEngineCache) remember(r *row) {
+	if e := r.host.Engine; c != nil && e.Active() && !e.ControlAvailable {
 		c.byNode.Set(r.host.Name, cachedEngineInfo{e, r.probedAt})
 	}
-	return err
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/testing/simulator/simcluster/internal/simrestic"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 const (
@@ -111,8 +112,9 @@ var errEngineDown = errors.New("dial unix " + engineSocket + ": connection refus
 // panics, and the stack trace names it.
 type login struct {
 	host.Machine
-	process *Process
-	target  ssh.Target
+	process           *Process
+	target            ssh.Target
+	engineConnections keepalive.Pool
 	// laidOut is what the helper has prepared for restic. The cluster's lock guards it.
 	laidOut map[string]simrestic.File
 }
@@ -182,6 +184,8 @@ func (*login) PrepareSocketRelay(context.Context) error             { return nil
 func (*login) Took() time.Time                                      { return time.Time{} }
 func (*login) UseSeparateBulkConnections()                          {}
 func (*login) EngineSocket(context.Context, string) (string, error) { return engineSocket, nil }
+
+func (l *login) EngineConnections() *keepalive.Pool { return &l.engineConnections }
 
 func (l *login) DialSocket(ctx context.Context, _ string) (net.Conn, error) {
 	isUp, err := ask(ctx, l, "DialSocket", func(m *machine) bool { return m.isEngineUp })

@@ -100,4 +100,10 @@ func (l logins) Machine(node string) (host.Machine, bool) {
 var resticVersion = state.Restic{Version: "0.18.0", System: "linux/amd64"}
 
 func (logins) LocalRestic() state.Restic { return resticVersion }
-func (logins) Close() error              { return nil }
+
+func (l logins) Close() error {
+	for _, m := range l {
+		m.EngineConnections().Close()
+	}
+	return nil
+}

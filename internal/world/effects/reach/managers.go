@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 func LeaderAddress(nodes []state.SwarmNode) string {
@@ -44,8 +45,15 @@ func (r *Reach) Change(ctx context.Context, s ports.Shape, f func(context.Contex
 	})
 }
 
-// OfSwarm calls f where the engine is a manager of the swarm that is meant.
+// OfSwarm calls f where the engine is a manager of the swarm that is meant. f is a step of keepalive.Pipeline, so it
+// must not act before its first call to an engine.
 func OfSwarm(ctx context.Context, c *engine.Client, s ports.Shape, f func(context.Context, *engine.Client) error) error {
+	return keepalive.Pipeline(ctx,
+		func(ctx context.Context) error { return checkManagesSwarm(ctx, c, s) },
+		func(ctx context.Context) error { return f(ctx, c) })
+}
+
+func checkManagesSwarm(ctx context.Context, c *engine.Client, s ports.Shape) error {
 	info, err := c.Info(ctx)
 	switch {
 	case err != nil:
@@ -57,7 +65,7 @@ func OfSwarm(ctx context.Context, c *engine.Client, s ports.Shape, f func(contex
 			Detail: fmt.Sprintf("It is a manager of the swarm %s, but swarm %s was expected.", info.ClusterID, s.SwarmID),
 			Remedy: "Check the address and the connection of this node, then plan again."}
 	}
-	return f(ctx, c)
+	return nil
 }
 
 // EachManager tries one manager after the other as long as they can't answer: the

@@ -18,6 +18,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/internal/world/source"
 	"github.com/requeen/requeen/schema"
 )
@@ -102,13 +104,19 @@ func (r *Reach) OnEngineFor(
 		return err
 	}
 	// The connection is made lazily, so that limit also covers an SSH login that hangs.
-	client, err := engine.New(func(ctx context.Context) (net.Conn, error) {
+	dial := func(ctx context.Context) (net.Conn, error) {
 		socket, err := h.EngineSocket(ctx, r.Nodes[node].DockerUnit)
 		if err != nil {
 			return nil, err
 		}
 		return h.DialSocket(ctx, socket)
-	})
+	}
+	connections := h.EngineConnections()
+	if ssh.IsLasting(ctx) { // A shared connection would count against the host's limit all the while.
+		connections = new(keepalive.Pool)
+		defer connections.Close()
+	}
+	client, err := engine.NewShared(keepalive.Transport{Pool: connections, Dial: dial})
 	if err != nil {
 		return PrefixErrorWithNode(node, err)
 	}
@@ -170,12 +178,14 @@ func QueryEngineWithSwarmID[T any](
 	method func(*engine.Client, context.Context) (T, error),
 ) (swarmID string, result T, err error) {
 	err = r.OnEngineFor(ctx, node, limit, func(ctx context.Context, c *engine.Client) error {
-		info, err := c.Info(ctx)
-		swarmID = info.ClusterID
-		if err == nil {
+		return keepalive.Pipeline(ctx, func(ctx context.Context) error {
+			info, err := c.Info(ctx)
+			swarmID = info.ClusterID
+			return err
+		}, func(ctx context.Context) (err error) {
 			result, err = method(c, ctx)
-		}
-		return err
+			return err
+		})
 	})
 	return swarmID, result, err
 }

@@ -2,7 +2,7 @@
 list_access() {
 	connection=$SSH_CONNECTION
 	if [ -z "$connection" ] && [ -n "$SUDO_USER" ]; then # sudo has the variable, and does not pass it on
-		connection=$(tr '\0' '\n' 2>/dev/null <"/proc/$PPID/environ" | while IFS= read -r variable; do
+		connection=$(tr '\0' '\n' 2>/dev/null <"/proc/${REQUEEN_LOGIN_PID:-$PPID}/environ" | while IFS= read -r variable; do
 			[ "${variable%%=*}" != SSH_CONNECTION ] || printf %s "$variable"
 		done)
 	fi

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -31,6 +32,7 @@ type master struct {
 	done    chan struct{} // closed when the process has ended
 
 	overflow *extraConnections // shared by a host's main connection and its extra ones
+	spare    spareShells
 }
 
 // readyWord is what the master's remote command prints, on both of its outputs:
@@ -47,6 +49,8 @@ type readyLog struct {
 	tail
 	ready chan struct{}
 	seen  bool
+	// loggedIn is closed when the master takes further sessions.
+	loggedIn chan struct{}
 	// answers is set when the host has taken the connection, or where another host leads to it
 	// has told its version, the first thing that it says.
 	answers *atomic.Bool
@@ -54,7 +58,7 @@ type readyLog struct {
 
 func newReadyLog(answers *atomic.Bool) *readyLog {
 	answers.Store(false)
-	return &readyLog{tail: tail{max: 32 << 10}, ready: make(chan struct{}), answers: answers}
+	return &readyLog{tail: tail{max: 32 << 10}, ready: make(chan struct{}), loggedIn: make(chan struct{}), answers: answers}
 }
 
 // Write has one caller, the copying of the process's standard error.
@@ -62,6 +66,9 @@ func (l *readyLog) Write(p []byte) (int, error) {
 	n, err := l.tail.Write(p)
 	if said := l.String(); !l.answers.Load() && (strings.Contains(said, "debug1: Connection established.") || strings.Contains(said, remoteVersionLogLine)) {
 		l.answers.Store(true)
+	}
+	if !isClosed(l.loggedIn) && strings.Contains(l.String(), "debug1: Entering interactive session.") {
+		close(l.loggedIn)
 	}
 	if !l.seen && strings.Contains("\n"+l.String(), "\n"+readyWord) {
 		l.seen = true
@@ -181,11 +188,14 @@ func (h *Host) open(ctx context.Context) (*master, error) {
 // begin starts a master and waits until a session works over it. ssh itself waits for a host
 // that says nothing as long as patience, 0 for as long as for any.
 func (h *Host) begin(ctx context.Context, patience time.Duration) (*master, error) {
-	return h.startMaster(ctx, patience, &h.answers)
+	return h.startMaster(ctx, patience, &h.answers, 1)
 }
 
-// startMaster is like begin, but records in answers whether the host has answered.
-func (h *Host) startMaster(ctx context.Context, patience time.Duration, answers *atomic.Bool) (_ *master, err error) {
+// startMaster is like begin, but records in answers whether the host has answered. It opens spare shells together with
+// the master's own session.
+func (h *Host) startMaster(
+	ctx context.Context, patience time.Duration, answers *atomic.Bool, shells int,
+) (_ *master, err error) {
 	call := runlog.Begin("host", h.target.Name, "ssh connects")
 	defer func() { call.End(err) }()
 	m := &master{
@@ -219,6 +229,15 @@ func (h *Host) startMaster(ctx context.Context, patience time.Duration, answers 
 	go func() {
 		_ = m.cmd.Wait()
 		close(m.done)
+	}()
+	go func() {
+		select {
+		case <-m.log.loggedIn:
+			h.openSpareShells(m, shells)
+		case <-m.done:
+		}
+		<-m.done
+		m.spare.turnOff()
 	}()
 	if err := h.waitReady(ctx, m, stdout); err != nil {
 		m.kill()
@@ -261,7 +280,7 @@ func (h *Host) waitReady(ctx context.Context, m *master, stdout *os.File) error 
 			if ok {
 				return nil
 			}
-			m.close() // ssh tells how the shell ended only after it has closed its output
+			m.awaitEnd() // ssh tells how the shell ended only after it has closed its output
 			if log := m.log.String(); ranShell.MatchString(log) {
 				return h.nothingRan("The login shell", cmp.Or(said, sshMessages(log)), shellRemedy)
 			}
@@ -311,9 +330,15 @@ func (m *master) kill() {
 	_ = os.Remove(m.path)
 }
 
-// close lets the master end by itself, which closes the connection in good
-// order, and kills it when it does not.
+// close lets the master disconnect in good order, which takes no round trip, and kills it when it does not.
 func (m *master) close() {
+	_ = m.cmd.Process.Signal(syscall.SIGTERM)
+	m.awaitEnd()
+}
+
+// awaitEnd lets the master end by itself, and kills it when it does not.
+func (m *master) awaitEnd() {
+	m.spare.turnOff()
 	_ = m.stdin.Close()
 	select {
 	case <-m.done:

@@ -28,7 +28,13 @@ type Command struct {
 	Root  bool // as root, by sudo where the target says so
 	// IsBulk marks a command that gets much input. See UseSeparateBulkConnections.
 	IsBulk bool
+
+	// shellStderr gets the standard error of a shell, which is no command of the run's log.
+	shellStderr io.Writer
 }
+
+// statusConnectionLost is the exit status of an ssh that has not learnt how its command ended.
+const statusConnectionLost = 255
 
 // statusNotRoot ends a Root script that does not run as root.
 const statusNotRoot = 113
@@ -56,16 +62,18 @@ func (h *Host) Output(ctx context.Context, c Command) (string, error) {
 
 // Session is a command that runs.
 type Session struct {
-	h       *Host
-	ctx     context.Context
-	cmd     *exec.Cmd
-	m       *master // nil where it runs here, or over a connection of its own
-	stdout  *behindWord
-	stderr  *tail
-	root    bool
-	release func()
-	ended   chan struct{} // closed when the command has ended, with err
-	err     error
+	h      *Host
+	ctx    context.Context
+	cmd    *exec.Cmd
+	m      *master // nil where it runs here, or over a connection of its own
+	stdout *behindWord
+	stderr *tail
+	root   bool
+	// isInShell is set if it runs in a spare shell, and so has no cmd.
+	isInShell bool
+	release   func()
+	ended     chan struct{} // closed when the command has ended, with err
+	err       error
 }
 
 // Start starts c, for which Wait must be called.
@@ -88,8 +96,13 @@ func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Sess
 		s.release = release
 		return s, nil
 	}
+	if s := h.tryStartInShell(ctx, m, c); s != nil {
+		s.release = release
+		return s, nil
+	}
 	s, err := h.launch(ctx, m, c)
 	if err == nil && m != nil && s.refused() {
+		m.spare.turnOff()
 		s, err = h.launchAfterSessionRefused(ctx, m, c)
 	}
 	if err != nil {
@@ -104,16 +117,12 @@ func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Sess
 // input is not touched before the command runs.
 func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, error) {
 	call := h.beginRunLogEntry(c)
-	if h.target.Sandbox != nil {
+	if h.target.Sandbox != nil && c.shellStderr == nil {
 		c = h.target.Sandbox.wrapCommand(c)
 	}
-	s := &Session{h: h, ctx: ctx, m: m, root: c.Root, stderr: &tail{max: 4 << 10}, ended: make(chan struct{})}
-	s.stdout = &behindWord{w: c.Stdout, begun: make(chan struct{})}
+	s := h.newSession(ctx, m, c)
 	s.cmd = h.command(ctx, m, c)
-	s.cmd.Stderr = s.stderr
-	if c.Lines != nil {
-		s.cmd.Stderr = &lineFilter{takes: c.Lines, rest: s.stderr}
-	}
+	s.cmd.Stderr = s.stderrWriter(c)
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if s.hasOwnConnection() {
 		detach(s.cmd)
@@ -165,6 +174,23 @@ func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, erro
 		}()
 	}
 	return s, nil
+}
+
+func (h *Host) newSession(ctx context.Context, m *master, c Command) *Session {
+	return &Session{
+		h: h, ctx: ctx, m: m, root: c.Root, stderr: &tail{max: 4 << 10}, ended: make(chan struct{}),
+		stdout: &behindWord{w: c.Stdout, begun: make(chan struct{})},
+	}
+}
+
+func (s *Session) stderrWriter(c Command) io.Writer {
+	switch {
+	case c.shellStderr != nil:
+		return c.shellStderr
+	case c.Lines != nil:
+		return &lineFilter{takes: c.Lines, rest: s.stderr}
+	}
+	return s.stderr
 }
 
 func (s *Session) hasOwnConnection() bool { return !s.h.target.Local && s.m == nil }
@@ -286,7 +312,7 @@ func (s *Session) Wait() error {
 	if cause := context.Cause(s.ctx); cause != nil {
 		return fmt.Errorf("%s: %w", s.h.target.Name, cause)
 	}
-	var exit *exec.ExitError
+	var exit interface{ ExitCode() int }
 	if err == nil {
 		return s.noCommand(0)
 	}
@@ -294,7 +320,7 @@ func (s *Session) Wait() error {
 		return fmt.Errorf("%s: %w", s.h.target.Name, err)
 	}
 	text, status := s.Stderr(), exit.ExitCode()
-	if s.root {
+	if s.root && !s.isInShell {
 		if e := s.h.rootFailure(status, text, s.begins()); e != nil {
 			return e
 		}

@@ -141,6 +141,7 @@ func TestSudo(t *testing.T) {
 		"sudo: sudoers file not found: /etc/sudoers":          "",
 	} {
 		write(t, sudo, "#!/bin/sh\necho "+scripts.Quote(before+said)+" >&2\nexit 1\n", 0o755)
+		h := f.host(t, Target{User: "ops", Become: "sudo"}, Options{}) // open shells need no sudo again
 		err = h.Run(context.Background(), Command{Script: "true", Root: true})
 		if !errors.Is(err, ErrSudo) || !strings.Contains(err.Error(), "sudo said: "+said) {
 			t.Errorf("%s: got %v", said, err)

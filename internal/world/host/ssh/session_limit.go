@@ -58,7 +58,7 @@ func (h *Host) launchAfterSessionRefused(ctx context.Context, main *master, c Co
 	if s, err := h.launchOnFreeSession(ctx, main, c); s != nil || err != nil {
 		return s, err
 	}
-	extra, err := h.startMaster(ctx, 0, new(atomic.Bool))
+	extra, err := h.startMaster(ctx, 0, new(atomic.Bool), 0)
 	if err != nil {
 		return nil, h.explainExtraConnectionError(err)
 	}

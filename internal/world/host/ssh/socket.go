@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -22,18 +23,28 @@ type forward struct {
 	local string
 	done  chan struct{} // closed when it is there, or err is set
 	err   error
+	// works is set once an answer has come through it.
+	works atomic.Bool
 	// refused: the host connects nobody through it, which is all that ssh tells, be it that
 	// sshd may not or that nobody listens there.
-	refused bool
+	refused atomic.Bool
 }
 
 func (f *forward) remove() { _ = os.Remove(f.local) }
 
 // ErrNotForwarded reports that the host connects nobody through a forwarded socket.
-var ErrNotForwarded = errors.New("socket not forwarded")
+var ErrNotForwarded error = notForwardedError{}
+
+type notForwardedError struct{}
+
+func (notForwardedError) Error() string { return "socket not forwarded" }
+
+// NeedsNewDial tells an HTTP client that its request was not delivered, and that the next dial takes another way.
+func (notForwardedError) NeedsNewDial() {}
 
 // DialUnix connects to a unix socket on the host as the user who logs in. Over ssh it uses a
-// forwarded socket, one for each path, which the master makes and which goes with it.
+// forwarded socket, one for each path, which the master makes and which goes with it. If the host has never connected
+// anybody through it, the first read may fail with ErrNotForwarded; nothing was delivered then.
 func (h *Host) DialUnix(ctx context.Context, path string) (net.Conn, error) {
 	if box := h.target.Sandbox; box != nil {
 		if path != box.EngineSocketPath() {
@@ -68,14 +79,15 @@ func (h *Host) DialUnix(ctx context.Context, path string) (net.Conn, error) {
 	if f.err != nil {
 		return nil, f.err
 	}
-	if f.refused {
+	if f.refused.Load() {
 		return nil, ErrNotForwarded
 	}
+	seen := len(m.log.String())
 	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", f.local)
 	if err != nil {
 		return nil, h.Fail(ErrUnreachable, diag.HostUnreachable, fmt.Sprintf("%s: the forwarded socket: %v", h.target, err), "")
 	}
-	return &forwarded{Conn: conn, m: m, path: path, seen: len(m.log.String())}, nil
+	return &forwarded{Conn: conn, m: m, through: f, path: path, seen: seen}, nil
 }
 
 // makeForward asks the master for the forward. No configuration is read: a
@@ -90,7 +102,6 @@ func (h *Host) makeForward(m *master, f *forward, path string) {
 		h.sessionArgs(m.path, "-o", "ExitOnForwardFailure=yes", "-O", "forward", "-L", f.local+":"+path)...)
 	out, err := cmd.CombinedOutput()
 	if err == nil {
-		f.refused = m.refuses(ctx, f.local)
 		return
 	}
 	h.mu.Lock()
@@ -102,33 +113,15 @@ func (h *Host) makeForward(m *master, f *forward, path string) {
 		fmt.Sprintf("%s: ssh does not forward %s: %s", h.target, path, cmp.Or(words.LastLine(string(out)), err.Error())), "")
 }
 
-// refusedIn is how long a host may take to refuse a connection through a forward. One that
-// takes longer is dialled all the same.
-const refusedIn = 3 * time.Second
-
-// refuses tells whether the host refuses what comes through a forward: ssh accepts it first.
-// An engine answers the question that is put, so that a good one is not waited for.
-func (m *master) refuses(ctx context.Context, local string) bool {
-	seen := len(m.log.String())
-	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", local)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = conn.Close() }()
-	_ = conn.SetDeadline(time.Now().Add(refusedIn))
-	_, _ = io.WriteString(conn, "HEAD /_ping HTTP/1.1\r\nHost: docker\r\nConnection: close\r\n\r\n")
-	n, err := conn.Read(make([]byte, 1))
-	return n == 0 && !errors.Is(err, os.ErrDeadlineExceeded) && m.openFailed(seen) != ""
-}
-
 // forwarded says why the host closed a connection before it sent anything: ssh
 // accepts it locally first, and only its log tells that the host refused.
 type forwarded struct {
 	net.Conn
-	m    *master
-	path string
-	seen int
-	got  bool
+	m       *master
+	through *forward
+	path    string
+	seen    int
+	got     bool
 }
 
 // Read reads, and turns an end before the first byte into its reason.
@@ -136,11 +129,16 @@ func (c *forwarded) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if n > 0 {
 		c.got = true
+		c.through.works.Store(true)
 	}
 	if c.got || err == nil || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, net.ErrClosed) {
 		return n, err
 	}
 	if reason := c.m.openFailed(c.seen); reason != "" {
+		if !c.through.works.Load() {
+			c.through.refused.Store(true)
+			return 0, fmt.Errorf("%w: %s: %s", ErrNotForwarded, c.path, reason)
+		}
 		return 0, fmt.Errorf("the host refused to connect %s: %s", c.path, reason)
 	}
 	return n, err
@@ -160,6 +158,9 @@ type lastingKey struct{}
 // caller that keeps its connection while other work is done, which would otherwise wait for ever.
 func Lasting(ctx context.Context) context.Context { return context.WithValue(ctx, lastingKey{}, true) }
 
+// IsLasting reports whether a context is from Lasting.
+func IsLasting(ctx context.Context) bool { return ctx.Value(lastingKey{}) != nil }
+
 // DialCommand returns a connection to the standard input and output of a command. The command
 // lives as long as the connection; ctx limits only its start.
 func (h *Host) DialCommand(ctx context.Context, c Command) (net.Conn, error) {
@@ -169,7 +170,7 @@ func (h *Host) DialCommand(ctx context.Context, c Command) (net.Conn, error) {
 	life, cancel := context.WithCancel(context.Background())
 	stop := context.AfterFunc(ctx, cancel)
 	slots := h.dials
-	if ctx.Value(lastingKey{}) != nil {
+	if IsLasting(ctx) {
 		slots = make(chan struct{}, 1) // beyond sshd's own limit, start opens a further connection
 	}
 	s, err := h.start(life, slots, c)
