@@ -122,6 +122,7 @@ type SwarmDirReplacer interface {
 
 // DataReader reads the applications' data.
 type DataReader interface {
+	SaveImage(ctx context.Context, socket, id string) (io.ReadCloser, error)
 	OpenSource(ctx context.Context, machineID string, source DataSource) (*DataStream, error)
 	OpenPausedCopy(ctx context.Context, machineID string, c PausedCopyRequest) (io.ReadCloser, error)
 	ChangedFiles(ctx context.Context, top string, dirs []string, after time.Time) ([]string, error)

@@ -64,7 +64,7 @@ func (r *Reader) storeImageAsFullArchive(
 		return out, err
 	}
 	err = r.RunImageTransfer(ctx, d.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
-		saved, err := c.SaveImage(ctx, d.Image.ID)
+		saved, err := r.saveImageOverSSH(ctx, c, req.Host, *d)
 		if err != nil {
 			return err
 		}
@@ -72,6 +72,24 @@ func (r *Reader) storeImageAsFullArchive(
 		return storeImageArchiveIfLoadable(ctx, repo, req.ID, &out, saved, report(ProgressStageReadingData))
 	})
 	return out, err
+}
+
+// saveImageOverSSH has a remote host compress an image's archive. Only a host with Docker's client can do that.
+func (r *Reader) saveImageOverSSH(
+	ctx context.Context, c *engine.Client, observed state.Host, d state.BackupData,
+) (io.ReadCloser, error) {
+	h, err := r.access.Host(d.Node)
+	if err != nil {
+		return nil, err
+	}
+	if h.Target().Local || observed.Service.NoClient {
+		return c.SaveImage(ctx, d.Image.ID)
+	}
+	socket, err := r.access.EngineSocket(ctx, d.Node)
+	if err != nil {
+		return nil, err
+	}
+	return h.SaveImage(ctx, socket, d.Image.ID)
 }
 
 // inspectImage inspects an image on its node, and adds the platform and the kind of image store to d. The returned

@@ -2,7 +2,10 @@ package simcluster
 
 import (
 	"bytes"
+	"compress/gzip"
+	"context"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -10,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/image"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -92,16 +96,36 @@ func tagImage(r request) error {
 	return err
 }
 
-func saveImage(r request) ([]byte, error) {
+func saveImage(r request) ([]byte, error) { return savedImage(r.URL.Query().Get("names")), nil }
+
+func savedImage(id string) []byte {
 	dir := newDirectory()
-	dir.write("id", r.URL.Query().Get("names"))
+	dir.write("id", id)
 	dir.write("config.json", "{}")
 	dir.write("manifest.json", `[{"Config": "config.json", "Layers": []}]`)
-	return dir.pack("", nil).Bytes(), nil
+	return dir.pack("", nil).Bytes()
+}
+
+func (l *login) SaveImage(ctx context.Context, _, id string) (io.ReadCloser, error) {
+	if err := l.ping(ctx, "SaveImage"); err != nil {
+		return nil, err
+	}
+	return io.NopCloser(bytes.NewReader(savedImage(id))), nil
+}
+
+// decompressedImage returns an archive that is compressed with zstd, with gzip or not at all, as Docker reads it.
+func decompressedImage(body []byte) io.Reader {
+	if plain, err := archive.DecompressAll(body); err == nil {
+		return bytes.NewReader(plain)
+	}
+	if plain, err := gzip.NewReader(bytes.NewReader(body)); err == nil {
+		return plain
+	}
+	return bytes.NewReader(body)
 }
 
 func loadImage(r request) ([]byte, error) {
-	dir, err := unpack(bytes.NewReader(r.body))
+	dir, err := unpack(decompressedImage(r.body))
 	if err != nil {
 		return nil, err
 	}

@@ -98,13 +98,18 @@ func (e *Effects) findBackedUpImage(
 }
 
 // streamImage loads an image's archive into a node's engine, and returns the image's ID once the digests of all bytes
-// read are verified. Unless sendsAll is set, it omits the layers that this run has already sent to the node. If that
-// fails, for example after a prune on the node, it sends the whole archive.
+// read are verified. Unless sendsAll is set, it omits the layers that this run has already sent to the node. It
+// compresses the rest for a remote host. If that fails, for example after a prune on the node, it sends the whole
+// archive as it is.
 func (e *Effects) streamImage(
 	ctx context.Context, repo *repository.Repository, l ports.ImageLoad, held state.BackupData, sendsAll bool,
 	progress func(ports.StoreProgress),
 ) (id string, err error) {
 	report := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n, Total: held.Bytes}) }
+	h, err := e.Reach.Host(l.Node)
+	if err != nil {
+		return "", err
+	}
 	layers := e.layers.forNode(l.Node)
 	release, err := layers.acquireLoadLock(ctx, func() { report(0) })
 	if err != nil {
@@ -116,15 +121,22 @@ func (e *Effects) streamImage(
 	}
 	progressSoFar := layers.progressCounter.Load
 	err = e.Reach.Sources.RunImageTransfer(ctx, l.Node, progressSoFar, func(ctx context.Context, c *engine.Client) error {
-		load := func(archive io.Reader) (string, error) {
-			return c.LoadImage(ctx, &wait.Reader{R: archive, Report: func(n int64) {
+		counted := func(archive io.Reader) io.Reader {
+			return &wait.Reader{R: archive, Report: func(n int64) {
 				layers.progressCounter.Add(1)
 				report(n)
-			}})
+			}}
+		}
+		load := func(archive io.Reader) (string, error) { return c.LoadImage(ctx, counted(archive)) }
+		loadCompressed := func(archive io.Reader) (string, error) {
+			if h.Target().Local {
+				return load(archive)
+			}
+			return c.CompressAndLoadImage(ctx, counted(archive), l.Host.Engine.Version)
 		}
 		archive, err := repo.OpenSourceTarStream(ctx, l.Backup, held)
 		if err == nil {
-			id, err = layers.loadWithoutSentLayers(archive, load)
+			id, err = layers.loadWithoutSentLayers(archive, loadCompressed)
 			_ = archive.Close()
 		}
 		if err == nil || ctx.Err() != nil {
