@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -29,13 +30,16 @@ echo '{}' >"$2"`,
 func buildPackages(t *testing.T, version, gitTags string) string {
 	t.Helper()
 	dir := t.TempDir()
-	script, err := os.ReadFile(filepath.Join(repositoryRoot, "internal", "packaging", "build.sh"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	files := map[string]string{
-		"internal/packaging/build.sh": string(script), "LICENSE": "license", "README.md": "readme",
+		"LICENSE": "license", "README.md": "readme",
 		"CHANGELOG.md": "# Changelog\n\n## 0.3.0\n\n### Upgrade steps\n\n## 0.2.0\n",
+	}
+	for _, name := range []string{"internal/packaging/build.sh", "internal/packaging/host-programs.sh"} {
+		script, err := os.ReadFile(filepath.Join(repositoryRoot, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		files[name] = string(script)
 	}
 	for name, text := range packagers {
 		files["bin/"+name] = "#!/bin/sh\n" + text + "\n"
@@ -51,7 +55,7 @@ func buildPackages(t *testing.T, version, gitTags string) string {
 	}
 	cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "internal/packaging/build.sh"), "tags", "flags")
 	cmd.Env = append(os.Environ(), "PATH="+filepath.Join(dir, "bin")+":"+os.Getenv("PATH"), "TARGETS=linux/amd64",
-		"VERSION="+version, "GIT_TAGS="+gitTags)
+		"VERSION="+version, "GIT_TAGS="+gitTags, "GO=go")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -87,5 +91,19 @@ func TestChecksumsNameTheFilesOfAPreRelease(t *testing.T) {
 	check.Dir = filepath.Join(dir, "dist")
 	if out, err := check.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+func TestAReleaseHasTheHostProgramsThatItIsLinkedWith(t *testing.T) {
+	dir := buildPackages(t, "1.0.0", "")
+	arguments, err := os.ReadFile(filepath.Join(dir, "built-with"))
+	if err != nil || !regexp.MustCompile(`linkedHostProgramDigests=\w{64},\w{64} `).Match(arguments) {
+		t.Errorf("go %s: %v", arguments, err)
+	}
+	listing, err := exec.CommandContext(t.Context(), "tar", "-tzf", dir+"/dist/requeen_1.0.0_linux_amd64.tar.gz").Output()
+	for _, name := range []string{"requeen-host-linux-amd64", "requeen-host-linux-arm64"} {
+		if err != nil || !strings.Contains(string(listing), "/"+name+"\n") {
+			t.Errorf("the archive lacks %s: %v\n%s", name, err, listing)
+		}
 	}
 }
