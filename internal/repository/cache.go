@@ -64,12 +64,12 @@ func (m *onceCache[V]) getOrLoad(
 	return e.value, err
 }
 
-// WithNewCache returns a copy of the repository that has an empty Cache and no manifest cache, so it reads everything
+// WithNewCache returns a copy of the repository that has an empty Cache and reuses no answers, so it reads everything
 // from the storage exactly once. The copy shares r's connection, and need not be closed.
 func (r *Repository) WithNewCache() *Repository {
-	cached := *r
-	cached.opts.Cache, cached.opts.Manifests = new(BackupMetadataCache), nil
-	return &cached
+	cached := r.uncached()
+	cached.opts.Cache, cached.opts.Reuse = new(BackupMetadataCache), ReuseConnections
+	return cached
 }
 
 // GetBackup returns one backup, in the same form as List. It returns ErrNotFound if the manifest does not exist, and

@@ -17,10 +17,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// ManifestCache caches the manifests that a run has decoded. A manifest is read again if a listing shows a different size
+// manifestCache caches the manifests that a run has decoded. A manifest is read again if a listing shows a different size
 // or modification time, and decoded again if its bytes differ. Listings share the sources of a cached manifest, so callers
 // must copy Backup.Data before they change it. The zero value is ready to use, and is safe for concurrent use.
-type ManifestCache struct {
+type manifestCache struct {
 	mu               sync.Mutex
 	digestByVersion  map[manifestVersion][sha256.Size]byte
 	manifestByInputs map[manifestInputs]*decodedManifest
@@ -59,7 +59,7 @@ const (
 // loadManifest returns a backup's manifest, from the cache if it is unchanged. listing must be a fresh list of the backup's
 // objects.
 func (r *Repository) loadManifest(ctx context.Context, id string, listing []store.Object) (*decodedManifest, error) {
-	cache, key := r.opts.Manifests, r.backupFileKey(id, layout.ManifestName)
+	cache, key := r.manifests(), r.backupFileKey(id, layout.ManifestName)
 	inputs := manifestInputs{cluster: r.cluster, id: id, verifyKeys: strings.Join(r.opts.VerifyKeys, "\n")}
 	version := r.listedVersion(key, listing)
 	if m := cache.findVersion(version, inputs); m != nil {
@@ -93,13 +93,13 @@ func (r *Repository) decodeAndCheckManifest(id string, data []byte) (*decodedMan
 		return nil, err
 	}
 	b.Migrate()
-	r.opts.Manifests.indexSources(&b)
+	r.manifests().indexSources(&b)
 	return &decodedManifest{backup: b, forged: forged}, nil
 }
 
 // indexSources gives a backup the previous backup's index if that fits, and else a new one. Most backups have the same
 // sources, and a lookup in each of them is faster when they share one map. c may be nil.
-func (c *ManifestCache) indexSources(b *state.Backup) {
+func (c *manifestCache) indexSources(b *state.Backup) {
 	if c == nil {
 		b.IndexSources()
 		return
@@ -137,14 +137,14 @@ func (m *decodedManifest) backupForListing() state.Backup {
 // listedVersion returns the version of a file in a listing, or the zero value if the file must be read in any case.
 func (r *Repository) listedVersion(key string, listing []store.Object) manifestVersion {
 	at := slices.IndexFunc(listing, func(o store.Object) bool { return o.Key == key })
-	if r.opts.RereadsManifests || at < 0 || !r.hasStableTimestamp(listing[at]) {
+	if r.opts.Reuse < ReuseAnswers || at < 0 || !r.hasStableTimestamp(listing[at]) {
 		return manifestVersion{}
 	}
 	return manifestVersion{r.opts.URL, key, listing[at].Size, listing[at].Modified.UnixNano()}
 }
 
 // findVersion returns the manifest that was read from a version of its file, or nil. c may be nil.
-func (c *ManifestCache) findVersion(version manifestVersion, inputs manifestInputs) *decodedManifest {
+func (c *manifestCache) findVersion(version manifestVersion, inputs manifestInputs) *decodedManifest {
 	if c == nil {
 		return nil
 	}
@@ -158,7 +158,7 @@ func (c *ManifestCache) findVersion(version manifestVersion, inputs manifestInpu
 	return c.manifestByInputs[inputs]
 }
 
-func (c *ManifestCache) find(inputs manifestInputs) *decodedManifest {
+func (c *manifestCache) find(inputs manifestInputs) *decodedManifest {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.manifestByInputs[inputs]
@@ -166,7 +166,7 @@ func (c *ManifestCache) find(inputs manifestInputs) *decodedManifest {
 
 // add caches a manifest that was read from a file of the given size. It returns the cached one, which is another if two
 // listings have decoded the same bytes at once.
-func (c *ManifestCache) add(version manifestVersion, inputs manifestInputs, m *decodedManifest, size int) *decodedManifest {
+func (c *manifestCache) add(version manifestVersion, inputs manifestInputs, m *decodedManifest, size int) *decodedManifest {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.manifestByInputs == nil {

@@ -46,8 +46,8 @@ func TestEqualManifestsAreDecodedOnce(t *testing.T) {
 	storeOldManifest(t, r, root)
 	other, otherRoot := newRepository(t)
 	succeeds(t, os.CopyFS(otherRoot, os.DirFS(root)))
-	cache := new(ManifestCache)
-	r.opts.Manifests, other.opts.Manifests = cache, cache
+	cache := new(View)
+	r.opts.View, r.opts.Reuse, other.opts.View, other.opts.Reuse = cache, ReuseAnswers, cache, ReuseAnswers
 	first := listOnlyBackup(t, r)
 	first.Stored[0].Size, first.Checked.Objects = -1, time.Time{}
 	for name, again := range map[string]state.Backup{"second listing": listOnlyBackup(t, r), "copy": listOnlyBackup(t, other)} {
@@ -67,14 +67,14 @@ func TestEqualManifestsAreDecodedOnce(t *testing.T) {
 func TestRereadingSeesAChangeThatTheListingHides(t *testing.T) {
 	r, root := newRepository(t)
 	file := storeOldManifest(t, r, root)
-	r.opts.Manifests = new(ManifestCache)
+	r.opts.View, r.opts.Reuse = new(View), ReuseAnswers
 	listOnlyBackup(t, r)
 	info, err := os.Stat(file)
 	succeeds(t, err)
 	succeeds(t, os.Remove(file))
 	succeeds(t, os.WriteFile(file, make([]byte, info.Size()), 0o600))
 	succeeds(t, os.Chtimes(file, time.Time{}, info.ModTime()))
-	r.opts.RereadsManifests = true
+	r.opts.Reuse = ReuseDecoding
 	if listOnlyBackup(t, r).Problem == nil {
 		t.Error("the damage is not seen")
 	}
@@ -85,13 +85,13 @@ func TestACachedManifestIsVerifiedWithEachRepositorysKeys(t *testing.T) {
 	storeOldManifest(t, r, root)
 	_, foreign, err := encryption.NewSignKey(rand.Reader)
 	succeeds(t, err)
-	cache := new(ManifestCache)
+	cache := new(View)
 	for i, c := range []struct {
 		keys     []string
 		isForged bool
 	}{{nil, false}, {[]string{foreign}, true}, {[]string{public}, false}, {[]string{foreign}, true}} {
 		reader := withKeys(t, r, "", c.keys...)
-		reader.opts.Manifests = cache
+		reader.opts.View, reader.opts.Reuse = cache, ReuseAnswers
 		problem := listOnlyBackup(t, reader).Problem
 		if isForged := problem != nil && problem.Code == diag.BackupNotSigned; isForged != c.isForged {
 			t.Errorf("listing %d has the problem %+v", i, problem)
@@ -100,7 +100,7 @@ func TestACachedManifestIsVerifiedWithEachRepositorysKeys(t *testing.T) {
 }
 
 func TestOnlyBackupsWithTheSameSourcesShareAnIndex(t *testing.T) {
-	var cache ManifestCache
+	var cache manifestCache
 	indexed := func(first, count int) (b state.Backup) {
 		for i := range count {
 			b.Data = append(b.Data, state.BackupData{Kind: state.DataVolume, Name: strconv.Itoa(first + i)})

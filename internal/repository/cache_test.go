@@ -47,7 +47,7 @@ func TestACacheReadsTheCommonPartsOnce(t *testing.T) {
 func TestAManifestIsReadAgainWhenItsListingDiffers(t *testing.T) {
 	r, root := newRepository(t)
 	store1(t, r, testID, map[string][]byte{"swarm.tar": []byte("raft")})
-	r.opts.Manifests = new(ManifestCache)
+	r.opts.View, r.opts.Reuse = new(View), ReuseAnswers
 	file := filepath.Join(root, r.cluster, testID, layout.ManifestName)
 	good, err := os.ReadFile(file)
 	succeeds(t, err)

@@ -1,12 +1,14 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
@@ -80,11 +82,14 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 
 // complete looks once more that what was put, and nothing else of a backup, is there.
 func (w *Writer) complete(ctx context.Context) error {
-	store.RefreshCachedListing(ctx, w.repo.store, w.repo.clusterKeyPrefix())
-	if err := w.lostLock(ctx); err != nil {
-		return err
-	}
-	r := w.repo
+	return cmp.Or(parallel.Do(
+		func() error { return w.lostLock(ctx, w.repo.Lock().LockedBy) },
+		func() error { return w.checkOwnObjects(ctx) },
+	)...)
+}
+
+func (w *Writer) checkOwnObjects(ctx context.Context) error {
+	r := w.repo.uncached()
 	objects, err := r.store.List(ctx, r.backupKeyPrefix(w.id))
 	if err != nil {
 		return err
@@ -136,6 +141,9 @@ func (w *Writer) manifest(m state.Backup, key ed25519.PrivateKey) ([]byte, error
 	m.TakenAt = m.TakenAt.UTC()
 	m.UploadedAt = w.repo.clock.Now().UTC()
 	m.PlainStored, m.Recipients = w.repo.opts.Plaintext, w.repo.recipients.Texts
+	position := func(o state.StoredObject) int { return slices.Index(m.Stored, o) }
+	// Objects that are put concurrently keep the caller's order.
+	slices.SortStableFunc(w.stored, func(a, b state.StoredObject) int { return position(a) - position(b) })
 	m.Stored = w.stored
 	return sign(m, key)
 }

@@ -9,21 +9,11 @@ import (
 // today. Schedules with several runs a day use it. If it is "", every task is due in every run.
 type DailyTaskDir string
 
-// ObjectCacheDir returns the subdirectory in which store.WithCache keeps local copies of a bucket's objects, or "" if u is "".
-func (u DailyTaskDir) ObjectCacheDir() string {
-	if u == "" {
-		return ""
-	}
-	return filepath.Join(string(u), "copies")
-}
-
 // markAllTasksDue makes all daily tasks due again.
 func (u DailyTaskDir) markAllTasksDue() {
 	records, _ := os.ReadDir(string(u)) // the path "" yields no records
 	for _, record := range records {
-		if !record.IsDir() {
-			_ = os.Remove(filepath.Join(string(u), record.Name()))
-		}
+		_ = os.Remove(filepath.Join(string(u), record.Name()))
 	}
 }
 

@@ -3,9 +3,12 @@ package repository
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
+	"io/fs"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
@@ -20,7 +23,13 @@ import (
 // without that they are leftovers of a cut upload. It ends with its context, also where the
 // storage hangs: services may be at rest for it.
 func (r *Repository) PutAhead(ctx context.Context, id, name string, src io.Reader, progress func(int64)) (state.StoredObject, error) {
-	stored, err := wait.UnlessHung(ctx, func() (state.StoredObject, error) { return r.putAhead(ctx, id, name, src, progress) }, nil)
+	return r.putAheadUnlessHung(ctx, id, name, false, src, progress)
+}
+
+func (r *Repository) putAheadUnlessHung(
+	ctx context.Context, id, name string, isUniqueName bool, src io.Reader, progress func(int64),
+) (state.StoredObject, error) {
+	stored, err := wait.UnlessHung(ctx, func() (state.StoredObject, error) { return r.putAhead(ctx, id, name, isUniqueName, src, progress) }, nil)
 	if err != nil {
 		return stored, repoerr.Failed(r.url, "storing "+name+" of backup "+id+" failed", "No backup holds this data",
 			"check the source's host and the repository, then run the command again", err)
@@ -28,15 +37,18 @@ func (r *Repository) PutAhead(ctx context.Context, id, name string, src io.Reade
 	return stored, nil
 }
 
-func (r *Repository) putAhead(ctx context.Context, id, name string, src io.Reader, progress func(int64)) (state.StoredObject, error) {
+func (r *Repository) putAhead(ctx context.Context, id, name string, isUniqueName bool, src io.Reader, progress func(int64)) (state.StoredObject, error) {
 	w, there, err := r.writer(ctx, id)
 	if err != nil {
 		return state.StoredObject{}, err
 	}
-	w.later = true
+	w.later, w.hasUniqueNames = true, isUniqueName
 	key := r.backupFileKey(id, layout.StoredFileName(name, r.opts.Plaintext))
 	for _, o := range there {
 		if o.Key == key {
+			if err := w.overtaken(ctx); err != nil { // The listing may be the view's.
+				return state.StoredObject{}, err
+			}
 			if err := r.store.Remove(ctx, key); err != nil {
 				return state.StoredObject{}, r.notRemoved(id, err)
 			}
@@ -54,6 +66,11 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 		return nil, err
 	}
 	w.ahead, w.stored = ahead, slices.Clone(ahead)
+	if len(w.others(there)) > 0 && store.IsCached(r.store) { // They are removed only if the storage confirms them.
+		if _, there, err = r.uncached().writer(ctx, id); err != nil {
+			return nil, err
+		}
+	}
 	if err := w.removeOthers(ctx, there); err != nil {
 		return nil, err
 	}
@@ -66,20 +83,39 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 		return nil, r.refuse(repoerr.ErrDigest, problem.Text, "The application data that was stored is gone",
 			problem.Remedy, nil)
 	}
-	for _, o := range ahead {
-		if o.Shared { // PutSharedImage or ReuseImageSnapshot has read it back
-			continue
-		}
-		if err := r.checkStored(ctx, id, o); err != nil {
-			return nil, repoerr.Failed(r.url, "reading "+o.Name+" of backup "+id+" back failed",
-				"The backup does not exist", "check read access to the repository, then run the command again", err)
+	verify := func(o state.StoredObject) error {
+		return cmp.Or(parallel.Do(
+			func() error { return w.readAheadBack(ctx, o) },
+			func() error { return r.verifyUncommittedSnapshot(ctx, o) },
+		)...)
+	}
+	isArchive := func(o state.StoredObject) bool { return !o.InRestic() }
+	for _, o := range lists.Filter(ahead, isArchive) { // One at a time, because each reports its own progress.
+		if err := w.readAheadBack(ctx, o); err != nil {
+			return nil, err
 		}
 	}
-	verify := func(o state.StoredObject) error { return r.verifyUncommittedSnapshot(ctx, o) }
-	if err := cmp.Or(parallel.Map(ahead, store.MaxConcurrentReads, verify)...); err != nil {
+	if err := cmp.Or(parallel.Map(lists.Filter(ahead, state.StoredObject.InRestic), store.MaxConcurrentRequests, verify)...); err != nil {
 		return nil, err
 	}
 	return w, nil
+}
+
+// readAheadBack verifies an object that was stored ahead.
+func (w *Writer) readAheadBack(ctx context.Context, o state.StoredObject) error {
+	if o.Shared { // PutSharedImage or ReuseIntactSharedImage has read it back
+		return nil
+	}
+	err := w.readBack(ctx, o)
+	if errors.Is(err, fs.ErrNotExist) { // The view has listed it.
+		return w.repo.refuse(repoerr.ErrDigest, o.Name+" is missing", "The application data that was stored is gone",
+			"find out what changed the repository", nil)
+	}
+	if err != nil {
+		return repoerr.Failed(w.repo.url, "reading "+o.Name+" of backup "+w.id+" back failed",
+			"The backup does not exist", "check read access to the repository, then run the command again", err)
+	}
+	return nil
 }
 
 // writer is one of a backup that has no manifest, with what lies under its ID.
@@ -104,7 +140,7 @@ func (r *Repository) writer(ctx context.Context, id string) (*Writer, []store.Ob
 	if hasManifest(r.backupKeyPrefix(id), there) {
 		return nil, nil, r.occupied(id, there)
 	}
-	_, locked, err := r.Lock().LockedBy(ctx)
+	_, locked, err := r.Lock().RecentlyLockedBy(ctx)
 	if err != nil {
 		return nil, nil, repoerr.Failed(r.url, "its lock can't be read", "Another run may be storing the same backup",
 			"check read access to the repository, then run the command again", err)
@@ -114,14 +150,16 @@ func (r *Repository) writer(ctx context.Context, id string) (*Writer, []store.Ob
 
 // removeOthers removes what lies under the ID and was not stored ahead.
 func (w *Writer) removeOthers(ctx context.Context, there []store.Object) error {
-	r := w.repo
-	for _, o := range withoutUnrelatedFiles(r.backupKeyPrefix(w.id), there) {
-		if slices.ContainsFunc(w.ahead, func(a state.StoredObject) bool { return r.objectKey(w.id, a) == o.Key }) {
-			continue
-		}
-		if err := r.store.Remove(ctx, o.Key); err != nil {
-			return r.notRemoved(w.id, err)
+	for _, o := range w.others(there) {
+		if err := w.repo.store.Remove(ctx, o.Key); err != nil {
+			return w.repo.notRemoved(w.id, err)
 		}
 	}
 	return nil
+}
+
+func (w *Writer) others(there []store.Object) []store.Object {
+	return lists.Filter(withoutUnrelatedFiles(w.repo.backupKeyPrefix(w.id), there), func(o store.Object) bool {
+		return !slices.ContainsFunc(w.ahead, func(a state.StoredObject) bool { return w.repo.objectKey(w.id, a) == o.Key })
+	})
 }

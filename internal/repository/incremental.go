@@ -20,7 +20,6 @@ import (
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/restic"
-	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
@@ -236,6 +235,11 @@ func (in *NodeResticRepository) createResticRepository(ctx context.Context, at t
 	return in.restic.SetMark(ctx, restic.MarkUploading, in.node)
 }
 
+// Preload reads what a backup needs of the earlier ones into the command's view. It may run beside the other methods.
+func (in *NodeResticRepository) Preload(ctx context.Context) {
+	in.restic.PreloadSnapshot(ctx, in.ParentSnapshotID)
+}
+
 // ServeBackup lets the restic that run starts on a host add one snapshot, and returns that snapshot. Unless
 // HostUploadsDirectly is set, that restic sees only the snapshot parent, and can't delete anything.
 func (in *NodeResticRepository) ServeBackup(ctx context.Context, parent string, run restic.RemoteRunner) (state.Snapshot, error) {
@@ -278,7 +282,6 @@ func (in *NodeResticRepository) FolderDigests(
 
 // ComposeSnapshot assembles a new snapshot from parts of existing ones, as c describes. It records any damage that it finds.
 func (in *NodeResticRepository) ComposeSnapshot(ctx context.Context, c *restic.Composition) (state.Snapshot, error) {
-	in.restic.FileCache = new(restic.FileCache)
 	added, err := in.restic.ComposeSnapshot(ctx, c)
 	in.repeatsParent = slices.Contains(c.RepeatedSnapshotIDs, in.ParentSnapshotID)
 	return in.singleAddedSnapshot(added, in.recordIfDamage(ctx, err))
@@ -301,13 +304,12 @@ func (in *NodeResticRepository) singleAddedSnapshot(added restic.AddedData, err 
 func (in *NodeResticRepository) PutUncommittedSnapshot(
 	ctx context.Context, id string, s state.Snapshot,
 ) (state.StoredObject, error) {
-	store.RefreshCachedListing(ctx, in.repo.store, in.restic.Prefix)
 	check := in.restic.CheckSnapshotStructure
 	if in.repeatsParent {
 		check = in.restic.CheckRepeatedSnapshot
 	}
 	err := in.recordIfDamage(ctx, check(ctx, s.ID))
-	in.restic.FileCache, in.repeatsParent = nil, false
+	in.repeatsParent = false
 	if err != nil {
 		return state.StoredObject{}, in.repo.wrapResticError("checking the new snapshot of "+in.node, err)
 	}
@@ -321,7 +323,7 @@ func (in *NodeResticRepository) PutUncommittedSnapshot(
 		return state.StoredObject{}, err
 	}
 	stem, _ := splitResticName(in.resticName)
-	stored, err := in.repo.PutAhead(ctx, id, "password-"+stem+s.ID[:8]+".tar", &small, nil)
+	stored, err := in.repo.putAheadUnlessHung(ctx, id, "password-"+stem+s.ID[:8]+".tar", true, &small, nil)
 	stored.Snapshot = s
 	return stored, err
 }

@@ -6,7 +6,7 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -69,16 +69,14 @@ func TestLocalCopiesHideNoDamage(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, 0)
 	bucket, copies := newMemoryStore("place/"), t.TempDir()
-	n.store = store.WithCache(bucket, copies)
+	n.opts.View, n.opts.Reuse, n.opts.CopiesDir, n.opts.Upkeep = new(View), ReuseAnswers, copies, DailyTaskDir(t.TempDir())
+	n.store = n.withView(bucket)
 	stored := n.backUp(1)
 	repo := n.resticRepository(stored.Snapshot.Repository, n.password)
-	check := func() error { // as PutAhead does
-		store.RefreshCachedListing(ctx, n.store, repo.Prefix)
-		return repo.CheckSnapshotStructure(ctx, stored.Snapshot.ID)
-	}
+	check := func() error { return repo.CheckSnapshotStructure(ctx, stored.Snapshot.ID) }
 	objects, err := bucket.List(ctx, repo.Prefix)
 	succeeds(t, errors.Join(err, check()))
-	if files, _ := os.ReadDir(copies); len(files) < len(objects)-1 {
+	if files, _ := filepath.Glob(filepath.Join(copies, "*", "*")); len(files) < len(objects)-2 {
 		t.Fatalf("%d copies of %d objects", len(files), len(objects))
 	}
 	for _, o := range objects {

@@ -37,6 +37,7 @@ var maxFullDamageScanBytes int64 = maxFullCheckBytes
 // not be updated. password may be "". In a large restic repository, it reads only the packs that damageErr and
 // relatedErrs mention.
 func (r *Repository) recordResticDamage(ctx context.Context, name, password string, damageErr error, relatedErrs ...error) error {
+	r = r.uncached()
 	repo := r.resticRepository(name, password)
 	if !errors.Is(repo.MarkIfDamaged(ctx, damageErr), restic.ErrDamaged) {
 		return damageErr
@@ -127,7 +128,7 @@ func (in *NodeResticRepository) recordIfDamage(ctx context.Context, err error) e
 // CheckIfDamaged checks the restic repository after a failed upload, and reports whether it is damaged. If so, the next
 // OpenOrCreateNodeRestic creates a new one.
 func (in *NodeResticRepository) CheckIfDamaged(ctx context.Context) bool {
-	store.InvalidateCache(in.repo.store, in.restic.Prefix)
+	store.Forget(in.repo.store, in.restic.Prefix)
 	err := in.restic.RecordedDamageError(ctx)
 	if err == nil {
 		err = in.recordIfDamage(ctx, in.restic.RunStructureCheck(ctx, []string{in.ParentSnapshotID}))
@@ -156,6 +157,7 @@ func (r *Repository) readBackNodeData(ctx context.Context, node string) error {
 	if !found {
 		return errNoBackupToReadBack
 	}
+	store.Relist(ctx, r.store, repo.Prefix)
 	if errors.Is(repo.RecordedDamageError(ctx), restic.ErrDamaged) {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -81,11 +82,17 @@ type pruner struct {
 // repository's lock. Unless wereBackupsRemoved is set, restic prune runs only where many unreferenced snapshots have
 // accumulated. The notes tell the user what was postponed and what is damaged.
 func (r *Repository) PruneSnapshots(ctx context.Context, wereBackupsRemoved bool) (notes []string, _ error) {
-	p := &pruner{
-		Repository: r, wereBackupsRemoved: wereBackupsRemoved, now: r.clock.Now(),
-		referencesByResticName: map[string]resticReferences{}, uncommittedObjectNames: map[string]bool{},
+	p := r.uncached().newPruner(wereBackupsRemoved)
+	prune := func() error {
+		var aborting sync.WaitGroup
+		defer aborting.Wait()
+		aborting.Go(func() { p.abortAbandonedUploads(ctx) })
+		if store.IsCached(r.store) && r.newPruner(wereBackupsRemoved).hasNothingToDo(ctx) {
+			return nil
+		}
+		return p.run(ctx)
 	}
-	if err := r.runOncePerDay(fmt.Sprint("prune ", wereBackupsRemoved), func() error { return p.run(ctx) }); err != nil {
+	if err := r.runOncePerDay(fmt.Sprint("prune ", wereBackupsRemoved), prune); err != nil {
 		return p.notes, repoerr.Failed(r.url, "data that no backup needs can't be removed",
 			"It uses space, but no backup is affected",
 			"check write access to the repository; the next removal of a backup tries again", err)
@@ -93,13 +100,52 @@ func (r *Repository) PruneSnapshots(ctx context.Context, wereBackupsRemoved bool
 	return p.notes, nil
 }
 
+func (r *Repository) newPruner(wereBackupsRemoved bool) *pruner {
+	return &pruner{
+		Repository: r, wereBackupsRemoved: wereBackupsRemoved, now: r.clock.Now(),
+		referencesByResticName: map[string]resticReferences{}, uncommittedObjectNames: map[string]bool{},
+	}
+}
+
+// hasNothingToDo reports whether run would change and report nothing. It takes the manifests from the command's view,
+// which is good enough for deleting nothing, and lists each restic repository again.
+func (p *pruner) hasNothingToDo(ctx context.Context) bool {
+	names, err := p.listResticNames(ctx)
+	if err != nil {
+		return false
+	}
+	if known, err := p.loadSnapshotReferences(ctx); err != nil || !known {
+		return false
+	}
+	isIdle := func(name string) bool {
+		n, isReferenced := p.referencesByResticName[name]
+		c, err := p.uncached().resticRepository(name, "").ListContents(ctx)
+		isIntact := err == nil && !c.Marks.Has(restic.MarkDamaged) && c.CheckSnapshotsExist(n.backupSnapshotIDs()) == nil
+		return isReferenced && isIntact && !c.HasTempFiles() && !p.hasUnfinishedUpload(name, c) && !p.isPruneDue(name, c)
+	}
+	return !slices.Contains(parallel.Map(names, store.MaxConcurrentRequests, isIdle), false)
+}
+
+func (p *pruner) listResticNames(ctx context.Context) ([]string, error) {
+	names, err := p.store.ListNames(ctx, p.resticKeyPrefix())
+	return lists.Filter(names, resticNamePattern.MatchString), err
+}
+
+// abortAbandonedUploads ignores errors, because the credentials may not permit aborting multipart uploads.
+func (p *pruner) abortAbandonedUploads(ctx context.Context) {
+	if parts, has := store.As[store.UploadSweeper](p.store); has {
+		_, _ = parts.AbortAbandonedUploads(ctx, p.resticKeyPrefix(), func(_ string, begun time.Time) bool {
+			return p.now.Sub(begun) > longUpload
+		})
+	}
+}
+
 func (p *pruner) notef(format string, args ...any) {
 	p.notes = append(p.notes, fmt.Sprintf(format, args...))
 }
 
 func (p *pruner) run(ctx context.Context) error {
-	names, err := p.store.ListNames(ctx, p.resticKeyPrefix())
-	names = slices.DeleteFunc(names, func(name string) bool { return !resticNamePattern.MatchString(name) })
+	names, err := p.listResticNames(ctx)
 	if err != nil || len(names) == 0 {
 		return err
 	}
@@ -114,12 +160,6 @@ func (p *pruner) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-	}
-	if parts, has := store.As[store.UploadSweeper](p.store); has {
-		// Errors are ignored, because the credentials may not permit aborting multipart uploads.
-		_, _ = parts.AbortAbandonedUploads(ctx, p.resticKeyPrefix(), func(_ string, begun time.Time) bool {
-			return p.now.Sub(begun) > longUpload
-		})
 	}
 	return errors.Join(failures...)
 }
@@ -215,14 +255,18 @@ func (p *pruner) hasUnfinishedUpload(name string, c restic.ContentsSummary) bool
 	})
 }
 
+// isPruneDue reports whether a restic repository that backups use has enough unused data to be pruned.
+func (p *pruner) isPruneDue(name string, c restic.ContentsSummary) bool {
+	unreferenced := len(c.UnneededSnapshotIDs(p.referencesByResticName[name].snapshotIDsToKeep()))
+	hasUnusedData := unreferenced > 0 || c.HasPendingPrune()
+	return unreferenced >= unreferencedPruneThreshold || p.wereBackupsRemoved && hasUnusedData
+}
+
 // pruneUnreferencedIfDue removes the unreferenced snapshots and their data from a restic repository that backups still
 // use, if a prune is due.
 func (p *pruner) pruneUnreferencedIfDue(ctx context.Context, name string, c restic.ContentsSummary) error {
 	repo, n := p.resticRepository(name, ""), p.referencesByResticName[name]
-	unreferenced := len(c.UnneededSnapshotIDs(n.snapshotIDsToKeep()))
-	hasUnusedData := unreferenced > 0 || c.HasPendingPrune()
-	isDue := unreferenced >= unreferencedPruneThreshold || p.wereBackupsRemoved && hasUnusedData
-	if !isDue {
+	if !p.isPruneDue(name, c) {
 		return nil
 	}
 	err := repo.RemoveUnneededSnapshots(ctx, c, n.snapshotIDsToKeep())
@@ -296,7 +340,7 @@ func (r *Repository) retireIfOldUnderRetention(ctx context.Context, repo restic.
 func (r *Repository) clearUploadingMarks(ctx context.Context, stored []state.StoredObject) {
 	resticName := func(o state.StoredObject) string { return o.Snapshot.Repository }
 	names := lists.SortedUnique(lists.Map(lists.Filter(stored, state.StoredObject.InRestic), resticName))
-	parallel.Each(names, store.MaxConcurrentReads, func(name string) {
+	parallel.Each(names, store.MaxConcurrentRequests, func(name string) {
 		repo := r.resticRepository(name, "")
 		// Deleting a marker that does not exist would leave a delete marker in a versioned bucket.
 		if marks, err := repo.Marks(ctx); err == nil && !marks.Has(restic.MarkUploading) {

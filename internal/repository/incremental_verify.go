@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
@@ -218,9 +220,13 @@ func (r *Repository) verifyUncommittedSnapshot(ctx context.Context, o state.Stor
 	if !o.InRestic() {
 		return nil
 	}
-	repo := r.resticRepository(o.Snapshot.Repository, "")
+	repo := r.uncached().resticRepository(o.Snapshot.Repository, "")
 	// A failure is not recorded as damage: the snapshot may have been pruned since, which harms no other backup.
-	if err := cmp.Or(repo.VerifyKeyAndSnapshotFile(ctx, o.Snapshot.ID), repo.RecordedDamageError(ctx)); err != nil {
+	failures := parallel.Do(
+		func() error { return repo.VerifyKeyAndSnapshotFile(ctx, o.Snapshot.ID) },
+		func() error { return repo.RecordedDamageError(ctx) },
+	)
+	if err := cmp.Or(failures...); err != nil {
 		return r.wrapResticError("reading "+o.Snapshot.Repository+" back", err)
 	}
 	return nil
@@ -230,18 +236,26 @@ func (r *Repository) verifyUncommittedSnapshot(ctx context.Context, o state.Stor
 // parent snapshot and marks the start of an upload. If the previous upload did not result in a backup, restic checks
 // the repository first, because damage may have been the cause.
 func (in *NodeResticRepository) reuseIfUsable(ctx context.Context) (bool, error) {
-	store.RefreshCachedListing(ctx, in.repo.store, in.restic.Prefix)
-	store.RefreshCachedListing(ctx, in.repo.store, in.repo.clusterKeyPrefix())
-	marks, err := in.restic.Marks(ctx)
-	if err != nil || !marks.HasConfig() || marks.IsClosedToNewSnapshots() {
-		return false, err
-	}
 	_, o, hasParent := in.repo.findNewestBackupWithSnapshot(ctx, func(h snapshotRef) bool {
 		return h.object.Snapshot.Repository == in.resticName
 	})
 	in.ParentSnapshotID = o.Snapshot.ID
+	var err error
+	var asking sync.WaitGroup
 	if hasParent {
-		err = in.restic.VerifyKeyAndSnapshotFile(ctx, in.ParentSnapshotID)
+		asking.Go(func() { err = in.restic.VerifyKeyAndSnapshotFile(ctx, in.ParentSnapshotID) })
+	}
+	if in.repo.opts.Upkeep != "" { // A copy on the disk is found by the object's listed MD5.
+		asking.Go(func() { store.Relist(ctx, in.repo.store, in.restic.Prefix) })
+	}
+	marks, markErr := in.repo.uncached().resticRepository(in.resticName, "").Marks(ctx)
+	isOpen := markErr == nil && marks.HasConfig() && !marks.IsClosedToNewSnapshots()
+	if isOpen {
+		markErr = in.repo.setUploadingMark(ctx, in.restic, in.node) // It has no effect once the repository is closed.
+	}
+	asking.Wait()
+	if !isOpen {
+		return false, markErr
 	}
 	if err == nil && marks.Has(restic.MarkUploading) {
 		err = in.restic.RunStructureCheck(ctx, []string{in.ParentSnapshotID})
@@ -249,10 +263,8 @@ func (in *NodeResticRepository) reuseIfUsable(ctx context.Context) (bool, error)
 	if errors.Is(in.recordIfDamage(ctx, err), restic.ErrDamaged) {
 		return false, nil
 	}
-	if err != nil {
-		return false, err
-	}
-	return true, in.repo.setUploadingMark(ctx, in.restic, in.node)
+	err = cmp.Or(err, markErr)
+	return err == nil, err
 }
 
 // setUploadingMark sets restic.MarkUploading in a restic repository. A schedule with several runs a day sets it only

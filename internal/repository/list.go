@@ -35,7 +35,7 @@ func (r *Repository) List(ctx context.Context) ([]state.Backup, error) {
 
 // ListWithAbsences is List, and also returns the notes on absent backups.
 func (r *Repository) ListWithAbsences(ctx context.Context) ([]state.Backup, []state.Absence, error) {
-	list, objects, err := r.listBackups(ctx)
+	list, objects, err := r.listBackups(ctx, r.store, func() {})
 	return list, r.parseAbsenceRecords(objects), err
 }
 
@@ -46,9 +46,9 @@ type Notes struct {
 	KeyHolders []state.KeyHolder
 }
 
-// ListWithNotes is List, and also returns the repository's notes.
+// ListWithNotes is List, and also returns the repository's notes. It always lists the storage again.
 func (r *Repository) ListWithNotes(ctx context.Context) ([]state.Backup, Notes, error) {
-	list, objects, err := r.listBackups(ctx)
+	list, objects, err := r.listBackups(ctx, store.Uncached(r.store), r.relistResticNames(ctx))
 	notes := Notes{Absences: r.parseAbsenceRecords(objects), KeyHolders: r.parseKeyHolders(objects)}
 	for _, file := range r.readRestoreNotes(ctx, objects) {
 		notes.Restores = append(notes.Restores, file.notes...)
@@ -57,8 +57,11 @@ func (r *Repository) ListWithNotes(ctx context.Context) ([]state.Backup, Notes, 
 }
 
 // listBackups returns the backups, and all of the cluster's objects.
-func (r *Repository) listBackups(ctx context.Context) ([]state.Backup, []store.Object, error) {
-	objects, err := r.store.List(ctx, r.clusterKeyPrefix())
+func (r *Repository) listBackups(
+	ctx context.Context, from store.Store, awaitResticNames func(),
+) ([]state.Backup, []store.Object, error) {
+	objects, err := from.List(ctx, r.clusterKeyPrefix())
+	awaitResticNames()
 	if err != nil {
 		return nil, nil, repoerr.Failed(r.url, "it can't be listed", "It may hold backups that requeen can't see",
 			"check read access to the repository", err)
@@ -113,7 +116,7 @@ func (r *Repository) readEach(ctx context.Context, places map[string][]store.Obj
 	var mu sync.Mutex
 	ids := lists.Filter(slices.Sorted(maps.Keys(places)), func(id string) bool { return hasManifest(r.backupKeyPrefix(id), places[id]) })
 	slices.Reverse(ids)
-	parallel.Each(ids, store.MaxConcurrentReads, func(id string) {
+	parallel.Each(ids, store.MaxConcurrentRequests, func(id string) {
 		there := places[id]
 		b, err := state.Backup{}, context.Cause(ctx)
 		if err == nil {

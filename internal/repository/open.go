@@ -62,7 +62,7 @@ type Options struct {
 	// busy is asked for its list again for half a minute.
 	Patient bool
 
-	// Upkeep limits the read-back and pruning to once a day, and lets a bucket's store be cached.
+	// Upkeep limits the read-back and pruning to once a day.
 	Upkeep DailyTaskDir
 
 	// Reads is told how much of an object was read so far that is read back or opened: of a
@@ -76,10 +76,11 @@ type Options struct {
 	HostPasswords func(ctx context.Context, node, prefix string) []string
 	// Cache is shared by the repositories from which one run restores. It may be nil.
 	Cache *BackupMetadataCache
-	// Manifests is shared by the repositories with which one run observes and stores. It may be nil.
-	Manifests *ManifestCache
-	// RereadsManifests reads each manifest from the storage even if Manifests has it, which then saves only the decoding.
-	RereadsManifests bool
+	// View is shared by all repositories of a command, and Reuse says how this one uses it. It may be nil.
+	View  *View
+	Reuse Reuse
+	// CopiesDir is where the View keeps copies of a bucket's small objects for later commands, or "".
+	CopiesDir string
 	// Salvage lets readers get past damage. With nil they report it.
 	Salvage *SalvageContext
 	// OnDamage is called when damage is found in a restic repository. It may be nil.
@@ -104,6 +105,8 @@ type Repository struct {
 	clock       wait.Clock
 	identity    string
 	verify      []ed25519.PublicKey
+	// readBacksByKey replaces the storage for the objects of an uncommitted backup.
+	readBacksByKey map[string][]byte
 }
 
 // Open checks the options and gives the repository. It contacts and creates
@@ -115,10 +118,10 @@ func Open(_ context.Context, o Options) (*Repository, error) {
 	}
 	r := &Repository{
 		name: o.Name, url: redactURL(o.URL), cluster: o.Cluster, opts: o,
-		store:       store.WithCache(o.Outage.WrapWithRetries(store.Logged(s, o.Name)), o.Upkeep.ObjectCacheDir()),
 		compressors: archive.Compressors(), clock: wait.RealClock, identity: o.IdentityFile,
 	}
 	r.opts.URL = o.urlWithAsOf()
+	r.store = r.withView(o.Outage.WrapWithRetries(store.Logged(s, o.Name)))
 	if err := layout.CheckClusterLabel(o.Cluster); err != nil {
 		return nil, r.refuse(repoerr.ErrURL, err.Error(),
 			"The label determines the path of the backups in the repository", "rename the cluster block", nil)
@@ -178,7 +181,12 @@ func (r *Repository) MakeRoot(ctx context.Context) (bool, error) {
 }
 
 // Close lets go of what was opened.
-func (r *Repository) Close() error { return r.store.Close() }
+func (r *Repository) Close() error {
+	if r.opts.View != nil { // The command's other repositories use the same connections.
+		return nil
+	}
+	return r.store.Close()
+}
 
 // Clusters tells the labels that have a place in a repository, for when there
 // is a URL and nothing else.

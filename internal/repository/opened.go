@@ -15,31 +15,34 @@ import (
 // opened says that an identity was needed for it (safety rule 24). Times that are not later than
 // the recorded ones change nothing. What a check had found damaged is whole then.
 func (r *Repository) RecordChecked(ctx context.Context, id, level string, opened bool, at time.Time) error {
-	return r.updateManifestCheckResults(ctx, id, func(m *state.Backup) (changed bool) {
-		var c state.Checks
-		if m.Checked != nil {
-			c = *m.Checked
-		}
-		levels := []string{state.LevelObjects, state.LevelRaft, state.LevelPlan}
-		for i, field := range []*time.Time{&c.Objects, &c.Raft, &c.Plan} {
-			if i <= slices.Index(levels, level) && later(field, at) {
-				changed = true
-			}
-		}
-		if opened && later(&m.OpenedAt, at) {
+	return r.updateManifestCheckResults(ctx, id, func(m *state.Backup) bool { return MarkChecked(m, level, opened, at) })
+}
+
+// MarkChecked makes the change of RecordChecked in a manifest, and reports whether there was any.
+func MarkChecked(m *state.Backup, level string, opened bool, at time.Time) (changed bool) {
+	var c state.Checks
+	if m.Checked != nil {
+		c = *m.Checked
+	}
+	levels := []string{state.LevelObjects, state.LevelRaft, state.LevelPlan}
+	for i, field := range []*time.Time{&c.Objects, &c.Raft, &c.Plan} {
+		if i <= slices.Index(levels, level) && later(field, at) {
 			changed = true
 		}
-		if d := c.Drill; d != nil && d.Damaged && len(d.Data) == 0 && at.After(d.At) { // data are for a drill to read
-			c.Drill, changed = nil, true
-		}
-		if len(m.DamagedSources()) > 0 && at.After(c.Damage.At) {
-			c.Damage, changed = &state.Damage{At: at.UTC()}, true
-		}
-		if c != (state.Checks{}) {
-			m.Checked = &c
-		}
-		return changed
-	})
+	}
+	if opened && later(&m.OpenedAt, at) {
+		changed = true
+	}
+	if d := c.Drill; d != nil && d.Damaged && len(d.Data) == 0 && at.After(d.At) { // data are for a drill to read
+		c.Drill, changed = nil, true
+	}
+	if len(m.DamagedSources()) > 0 && at.After(c.Damage.At) {
+		c.Damage, changed = &state.Damage{At: at.UTC()}, true
+	}
+	if c != (state.Checks{}) {
+		m.Checked = &c
+	}
+	return changed
 }
 
 // RecordDrill notes the newest drill of a backup. One that succeeded has proved all levels but plan, also where it

@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -124,6 +125,9 @@ func find(b state.Backup, name string) (state.StoredObject, bool) {
 }
 
 func (r *Repository) openStored(ctx context.Context, id string, o state.StoredObject) (io.ReadCloser, error) {
+	if content := r.readBacksByKey[r.objectKey(id, o)]; content != nil {
+		return io.NopCloser(bytes.NewReader(content)), nil
+	}
 	in, err := r.store.Open(ctx, r.objectKey(id, o))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, r.refuse(repoerr.ErrDigest, o.Name+" of backup "+id+" is missing", "The backup can't be restored", "use another backup; find out what changed the repository", nil)

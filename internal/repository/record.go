@@ -30,7 +30,7 @@ func (r *Repository) updateManifestCheckResults(ctx context.Context, id string, 
 	if err := r.opts.writeRefusal(); err != nil {
 		return err
 	}
-	w := manifestChecksUpdate{repo: r, backupID: id, change: change}
+	w := manifestChecksUpdate{repo: r.uncached(), backupID: id, change: change}
 	again, err := w.writeNoteIfChanged(ctx)
 	for again && err == nil {
 		again, err = w.rewriteManifest(ctx)

@@ -48,6 +48,7 @@ func (r *Repository) RemoveWithoutRoom(ctx context.Context, id string, o lock.Op
 // removeWith removes a backup, and its manifest once more where somebody has noted meanwhile what a check of it has
 // proved: it would be listed as damaged for ever.
 func (r *Repository) removeWith(ctx context.Context, id string, remove remover) error {
+	r = r.uncached()
 	b, _ := r.GetBackup(ctx, id) // the shared objects of a manifest that can't be read go with a Sweep
 	err := r.removeAll(ctx, id, remove)
 	if err != nil && !errors.Is(err, repoerr.ErrExists) {

@@ -91,8 +91,7 @@ func (r *Repository) decodeRestoreNotes(data []byte) (_ []state.RestoreNote, err
 }
 
 func (r *Repository) listRestoreNotes(ctx context.Context) ([]storedRestoreNotes, error) {
-	store.InvalidateCache(r.store, r.restoreNotesPrefix())
-	objects, err := r.store.List(ctx, r.restoreNotesPrefix())
+	objects, err := store.Uncached(r.store).List(ctx, r.restoreNotesPrefix())
 	return r.readRestoreNotes(ctx, objects), err
 }
 

@@ -37,7 +37,7 @@ func (r *Repository) WithSalvage(s *SalvageContext) *Repository {
 // openRepositoryOnce returns the repository that o describes, for reading only. Each URL is opened once.
 func (s *SalvageContext) openRepositoryOnce(ctx context.Context, o Options) (*Repository, error) {
 	return s.openRepositories.getOrLoad(ctx, cacheKey{url: o.URL}, func() (*Repository, bool, error) {
-		o.Salvage, o.Cache, o.Reads = nil, nil, nil
+		o.Salvage, o.Cache, o.Reads, o.Reuse = nil, nil, nil, ReuseConnections
 		o.NoNewBackups = true
 		r, err := Open(ctx, o)
 		return r, err == nil, err

@@ -86,7 +86,7 @@ func (r *Repository) checkObjectsPresent(
 	ctx context.Context, id string, want []state.StoredObject, listing []store.Object,
 ) (*state.Problem, error) {
 	if len(sharedObjects(want)) > 0 {
-		shared, err := r.store.List(ctx, r.sharedImagesKeyPrefix())
+		shared, err := store.Uncached(r.store).List(ctx, r.sharedImagesKeyPrefix())
 		if err != nil {
 			return nil, err
 		}
@@ -229,6 +229,9 @@ func (r *Repository) removeUnreferencedObjects(
 	ctx context.Context, objects []store.Object, remove remover,
 ) (removed []string, err error) {
 	keys, err := r.unreferencedObjectKeys(ctx, objects)
+	if len(keys) > 0 && store.IsCached(r.store) {
+		keys, err = r.uncached().unreferencedObjectKeys(ctx, objects)
+	}
 	if err != nil {
 		return nil, err
 	}

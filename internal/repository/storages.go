@@ -31,8 +31,14 @@ func openStore(o Options) (store.Store, error) {
 	}
 	s := open(store.Options{
 		URL: u, RedactedURL: redactURL(o.URL), SeenRepositoriesDir: o.Seen,
-		WillStoreNoBackup: o.NoNewBackups || o.IsOfOriginal, RetryBusyListings: o.Patient,
+		WillStoreNoBackup: o.NoNewBackups || o.IsOfOriginal,
 	})
+	if bucket, isBucket := s.(store.Bucket); isBucket {
+		bucket = o.View.sharedBucket(o.URL, bucket)
+		if s = bucket; o.Patient {
+			s = bucket.WithListingRetries()
+		}
+	}
 	if o.AsOf != "" {
 		s = newAsOfStore(s, o)
 	}

@@ -26,7 +26,7 @@ func (r *Repository) RemoveIncomplete(ctx context.Context, id string) error {
 
 func (r *Repository) removeIncomplete(ctx context.Context, id string, remove remover) ([]string, error) {
 	prefix := r.backupKeyPrefix(id)
-	there, err := r.store.List(ctx, prefix)
+	there, err := store.Uncached(r.store).List(ctx, prefix)
 	if err != nil {
 		return nil, r.notRemoved(id, err)
 	}

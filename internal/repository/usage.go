@@ -1,9 +1,12 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -11,11 +14,14 @@ import (
 // recently written ones. It lists every object.
 func (r *Repository) Usage(ctx context.Context, now time.Time) (*state.Usage, error) {
 	usage, recent := &state.Usage{}, now.AddDate(0, 0, -state.RecentDays)
-	for _, prefix := range []string{r.clusterKeyPrefix(), r.resticKeyPrefix(), r.WAL().prefix()} {
-		objects, err := r.store.List(ctx, prefix)
-		if err != nil {
-			return nil, err
-		}
+	prefixes := []string{r.clusterKeyPrefix(), r.resticKeyPrefix(), r.WAL().prefix()}
+	listings, failures := parallel.MapWithErrors(prefixes, parallel.Unlimited, func(prefix string) ([]store.Object, error) {
+		return store.Uncached(r.store).List(ctx, prefix)
+	})
+	if err := cmp.Or(failures...); err != nil {
+		return nil, err
+	}
+	for _, objects := range listings {
 		for _, o := range objects {
 			usage.Bytes += o.Size
 			if o.Modified.After(recent) {

@@ -179,8 +179,7 @@ func (w WALArchive) objectsByStream(
 	if database != "" {
 		prefix += database + "/"
 	}
-	store.InvalidateCache(w.repo.store, prefix)
-	objects, err := list(ctx, w.repo.store, prefix)
+	objects, err := list(ctx, store.Uncached(w.repo.store), prefix)
 	byStream := map[string][]store.Object{}
 	for len(objects) > 0 { // Each turn takes the next objects that share a directory.
 		parent, _ := path.Split(objects[0].Key)

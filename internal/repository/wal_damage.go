@@ -69,8 +69,7 @@ func (w WALArchive) recordDamage(ctx context.Context, s *state.WALStream, b stat
 
 // recordCheck stores the result of a check, unless the batch's last note has that result already.
 func (w WALArchive) recordCheck(ctx context.Context, s *state.WALStream, b state.WALBatch, isDamaged bool) error {
-	store.InvalidateCache(w.repo.store, w.streamPrefix(s))
-	objects, err := w.repo.store.List(ctx, w.streamPrefix(s))
+	objects, err := store.Uncached(w.repo.store).List(ctx, w.streamPrefix(s))
 	if err != nil {
 		return err
 	}

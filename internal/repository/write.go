@@ -37,6 +37,9 @@ type Writer struct {
 	kept   bool                 // the storage keeps what a cut copy left
 	locked bool                 // this process had the lock when it began
 	done   bool
+	// hasUniqueNames reports that no other run can store an object under the same name.
+	hasUniqueNames bool
+	readBacks      readBacks
 }
 
 // Create begins a backup under an ID of NewID. It refuses an ID under which
@@ -128,7 +131,7 @@ func (w *Writer) put(ctx context.Context, name string, shared bool, src io.Reade
 	if w.later {
 		return stored, nil
 	}
-	if err := r.checkStored(ctx, w.id, stored); err != nil {
+	if err := w.readBack(ctx, stored); err != nil {
 		_ = w.drop(ctx, key)
 		return stored, err
 	}
@@ -138,12 +141,14 @@ func (w *Writer) put(ctx context.Context, name string, shared bool, src io.Reade
 // overtaken is an error where another run has taken the lock over, or has finished the same backup: this
 // machine may have slept while it stored. What it writes then would take the place of the other's.
 func (w *Writer) overtaken(ctx context.Context) error {
+	if w.locked && w.hasUniqueNames {
+		return w.lostLock(ctx, w.repo.Lock().RecentlyLockedBy)
+	}
 	if w.locked { // no other run has written while this one has the lock
-		return w.lostLock(ctx)
+		return w.lostLock(ctx, w.repo.Lock().LockedBy)
 	}
 	prefix := w.repo.backupKeyPrefix(w.id)
-	store.InvalidateCache(w.repo.store, prefix)
-	there, err := w.repo.store.List(ctx, prefix)
+	there, err := store.Uncached(w.repo.store).List(ctx, prefix)
 	if err == nil && hasManifest(prefix, there) {
 		err = lock.ErrBeaten
 	}
@@ -151,11 +156,11 @@ func (w *Writer) overtaken(ctx context.Context) error {
 }
 
 // lostLock is an error where this process had the lock when it began, and has it no more.
-func (w *Writer) lostLock(ctx context.Context) error {
+func (w *Writer) lostLock(ctx context.Context, lockedBy func(context.Context) (anybody, us bool, err error)) error {
 	if !w.locked {
 		return nil
 	}
-	_, us, err := w.repo.Lock().LockedBy(ctx)
+	_, us, err := lockedBy(ctx)
 	if err == nil && !us {
 		err = lock.ErrBeaten
 	}
@@ -182,7 +187,7 @@ func (w *Writer) drop(ctx context.Context, key string) error {
 // takenOver tells whether what lies under the ID may be another run's: one has the lock, or has had it
 // meanwhile, and may have finished the same copy. Where that can't be seen nothing is to be removed.
 func (w *Writer) takenOver(ctx context.Context) (bool, error) {
-	store.InvalidateCache(w.repo.store, w.repo.clusterKeyPrefix())
+	store.Forget(w.repo.store, w.repo.clusterKeyPrefix())
 	anybody, us, err := w.repo.Lock().LockedBy(ctx)
 	return !us && (anybody || w.locked), err
 }
@@ -235,12 +240,17 @@ func (s *summing) hex() string { return hex.EncodeToString(s.hash.Sum(nil)) }
 
 // checkStored reads an object's stored bytes and compares them.
 func (r *Repository) checkStored(ctx context.Context, id string, want state.StoredObject) error {
-	in, err := r.store.Open(ctx, r.objectKey(id, want))
+	return r.copyStored(ctx, io.Discard, id, want)
+}
+
+// copyStored is checkStored, and also writes the bytes to dst.
+func (r *Repository) copyStored(ctx context.Context, dst io.Writer, id string, want state.StoredObject) error {
+	in, err := store.Uncached(r.store).Open(ctx, r.objectKey(id, want))
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	sum := &summing{w: io.Discard, hash: sha256.New()}
+	sum := &summing{w: dst, hash: sha256.New()}
 	if _, err := io.Copy(sum, &wait.Reader{Ctx: ctx, R: in, Report: r.opts.Reads}); err != nil {
 		return err
 	}
@@ -259,7 +269,7 @@ func (r *Repository) compare(id string, want state.StoredObject, size int64, dig
 
 // sameBytes reads a small object back.
 func (r *Repository) sameBytes(ctx context.Context, key string, want []byte) error {
-	got, err := store.ReadAll(ctx, r.store, key, int64(len(want)))
+	got, err := store.ReadAll(ctx, store.Uncached(r.store), key, int64(len(want)))
 	if err != nil {
 		return err
 	}

@@ -36,3 +36,8 @@ func EachIndex(count, limit int, f func(int)) {
 	}
 	_ = calls.Wait()
 }
+
+// Do calls all functions at once, and returns their errors in the same order.
+func Do(calls ...func() error) []error {
+	return Map(calls, Unlimited, func(call func() error) error { return call() })
+}

@@ -112,10 +112,9 @@ func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress
 		return s.afterRun(ctx, opts)
 	}
 	drillsMayFollow, forgetKey := s.prepareDrillKeyIfScheduled(opts)
-	finishUpkeep := s.limitMaintenanceToDaily(opts, began)
+	s.limitMaintenanceToDaily(opts, began)
 	progress, err := s.backupRun(ctx, opts, began)
 	made := progress.BackupsOfLastPlanRun()
-	finishUpkeep(made.HasRegularBackupOfBlock(opts.Name))
 	// A run that has made no backup has not saved the census yet.
 	progress.Known = s.stages.Observer.VanishedBackupDetector.SaveListsAndNoteLosses(ctx, progress.Known,
 		observation.SaveOptions{IsLocalOnly: s.stages.Interrupts.WasRunInterrupted()})

@@ -236,7 +236,7 @@ func (s *Runner) checkForGap(ctx context.Context, block *schema.Backup, database
 func (s *Runner) listBackupsAndWAL(ctx context.Context, name string) (listed state.Repository, err error) {
 	listed.Name = name
 	options := s.RepositoryOptions(s.Config(), *s.Config().Repository(name), s.JournalRoot())
-	options.Manifests, options.RereadsManifests = &s.ManifestCache, true
+	options.Reuse = repository.ReuseDecoding
 	repo, err := repository.Open(ctx, options)
 	if err != nil {
 		return listed, err

@@ -77,7 +77,12 @@ func (h *Held) Check(ctx context.Context) error {
 
 // holds looks once; what it gives is ErrLocked only when the lock is lost.
 func (h *Held) holds(ctx context.Context) error {
+	var own bool
+	var ownErr error
+	var reading sync.WaitGroup
+	reading.Go(func() { own, ownErr = h.own(ctx) })
 	view, err := h.locker.lookLocks(ctx)
+	reading.Wait()
 	if err != nil {
 		return err
 	}
@@ -90,9 +95,8 @@ func (h *Held) holds(ctx context.Context) error {
 			return h.lose(fmt.Sprintf("number %d has superseded it", view.highest))
 		}
 	}
-	own, err := h.own(ctx)
-	if err != nil {
-		return err
+	if ownErr != nil {
+		return ownErr
 	}
 	if !own || view.released >= h.Number() {
 		return h.lose("it was released by force")
@@ -103,7 +107,7 @@ func (h *Held) holds(ctx context.Context) error {
 // own tells whether the lock object is the one that this run created.
 func (h *Held) own(ctx context.Context) (bool, error) {
 	top, want := h.newest()
-	data, err := store.ReadAll(ctx, h.locker.store, h.locker.lockKey(top, lockSuffix), store.MaxMetadataObjectBytes)
+	data, err := store.ReadAll(ctx, store.Uncached(h.locker.store), h.locker.lockKey(top, lockSuffix), store.MaxMetadataObjectBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -256,7 +260,6 @@ func (h *Held) release(ctx context.Context) error {
 	case <-h.done:
 	case <-ctx.Done(): // a heartbeat hangs; so may what follows, but not for ever
 	}
-	store.InvalidateCache(h.locker.store, h.locker.lockPrefix())
 	own, err := h.own(ctx)
 	if err != nil || !own {
 		return err
@@ -351,6 +354,7 @@ func (h *Held) beatInRow(ctx context.Context, isDeclined bool) error {
 // endForced ends the lock that a run holds by that number. One that lives may take its next
 // number meanwhile, and is ended by that.
 func (l *Locker) endForced(ctx context.Context, number uint64) error {
+	l = l.uncached()
 	for {
 		view, err := l.lookLocks(ctx)
 		if err != nil || view.holder() == 0 {

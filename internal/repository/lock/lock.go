@@ -4,6 +4,7 @@ package lock
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/process"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
@@ -77,6 +79,8 @@ type Options struct {
 	// Seen is an earlier look at the holder: for how long it has stood still counts from
 	// then on.
 	Seen Sight
+	// OnClaimed is called once the run's lock object exists, while the claim is still being confirmed. It may be nil.
+	OnClaimed func()
 }
 
 func (o Options) filled() Options {
@@ -116,8 +120,13 @@ func (l *Locker) acquire(ctx context.Context, o Options) (*Held, error) {
 	o = o.filled()
 	deadline := l.clock.Now().Add(o.Wait)
 	seen := watch{number: o.Seen.number, content: o.Seen.content, since: o.Seen.at}
-	for beaten := 0; ; {
-		held, current, err := l.tryAcquire(ctx, o, &seen)
+	// An earlier listing without a holder is good for a claim, which is beaten if that listing is outdated.
+	look := l.lookLocks
+	if store.IsCached(l.store) {
+		look = l.recentLocksUnlessHeld
+	}
+	for beaten := 0; ; look = l.lookLocks {
+		held, current, err := l.tryAcquire(ctx, o, &seen, look)
 		if held != nil {
 			return held, nil
 		}
@@ -152,9 +161,11 @@ func (l *Locker) acquire(ctx context.Context, o Options) (*Held, error) {
 
 // tryAcquire takes one look, and the lock if nobody alive holds it. It gives
 // neither a lock nor a holder when it was beaten.
-func (l *Locker) tryAcquire(ctx context.Context, o Options, seen *watch) (*Held, *state.Lock, error) {
+func (l *Locker) tryAcquire(
+	ctx context.Context, o Options, seen *watch, look func(context.Context) (lockView, error),
+) (*Held, *state.Lock, error) {
 	asked := l.clock.Now() // an answer may be on its way for long, and the holder lives meanwhile
-	view, err := l.lookLocks(ctx)
+	view, err := look(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -247,18 +258,12 @@ func (l *Locker) claim(ctx context.Context, o Options, before lockView) (*Held, 
 		return nil, ErrBeaten
 	}
 	if err == nil {
-		err = h.selfTest(ctx)
-	}
-	if err == nil {
-		err = h.alone(ctx)
+		err = h.confirm(ctx)
 	}
 	if err == nil && n <= o.MinNumber {
 		if err = l.markReleased(ctx, o.MinNumber); err == nil {
 			return l.claim(ctx, o, lockView{highest: o.MinNumber})
 		}
-	}
-	if err == nil {
-		err = h.writeHeartbeat(ctx)
 	}
 	if err != nil {
 		h.withdraw(ctx, err) // also after a failed creation, whose reply may have been lost
@@ -268,28 +273,49 @@ func (l *Locker) claim(ctx context.Context, o Options, before lockView) (*Held, 
 	return h, nil
 }
 
+// confirm checks a claim, and writes its first heartbeat. The requests are independent of each other.
+func (h *Held) confirm(ctx context.Context) error {
+	if h.opts.OnClaimed != nil {
+		h.opts.OnClaimed()
+	}
+	isOwn := func() error {
+		own, err := h.own(ctx)
+		if err == nil && !own {
+			err = ErrBeaten
+		}
+		return err
+	}
+	firstHeartbeat := func() error {
+		if h.Number() <= h.opts.MinNumber { // The run moves on to a higher number.
+			return nil
+		}
+		return h.writeHeartbeat(ctx)
+	}
+	selfTest, alone := func() error { return h.selfTest(ctx) }, func() error { return h.alone(ctx) }
+	return cmp.Or(parallel.Do(selfTest, isOwn, alone, firstHeartbeat)...)
+}
+
 // selfTest: a store that lets the same name be created twice can't hold a lock.
 func (h *Held) selfTest(ctx context.Context) error {
 	l := h.locker
-	other := append(bytes.Clone(h.data), '\n') // not the same: CreateOnce may take its own bytes for its own work
+	_, data := h.newest()
+	other := append(bytes.Clone(data), '\n') // not the same: CreateOnce may take its own bytes for its own work
 	err := l.store.CreateOnce(ctx, l.lockKey(h.Number(), lockSuffix), other)
-	if err == nil {
-		h.data = other // what is there now, to be withdrawn
-		// A later number's release may have removed the first object.
-		if err := h.alone(ctx); err != nil {
-			return err
-		}
-		return l.refuse(repoerr.ErrNoConditionalWrites, "it let the same lock object be created twice",
-			"Two runs would both believe that they hold the lock", store.NoConditionalWritesRemedy, nil)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
 	}
-	if !errors.Is(err, fs.ErrExist) {
+	if err != nil {
 		return err
 	}
-	own, err := h.own(ctx)
-	if err == nil && !own {
-		err = ErrBeaten
+	h.mu.Lock()
+	h.data = other // what is there now, to be withdrawn
+	h.mu.Unlock()
+	// A later number's release may have removed the first object.
+	if err := h.alone(ctx); err != nil {
+		return err
 	}
-	return err
+	return l.refuse(repoerr.ErrNoConditionalWrites, "it let the same lock object be created twice",
+		"Two runs would both believe that they hold the lock", store.NoConditionalWritesRemedy, nil)
 }
 
 // alone lists the locks again, and returns ErrBeaten if another run has passed this number.
@@ -313,7 +339,7 @@ func (h *Held) withdraw(ctx context.Context, cause error) {
 	if own, err := h.own(ctx); err != nil || !own {
 		return
 	}
-	if errors.Is(cause, repoerr.ErrNoConditionalWrites) && l.store.Remove(ctx, l.lockKey(h.Number(), lockSuffix)) == nil {
+	if errors.Is(cause, repoerr.ErrNoConditionalWrites) && l.removeObjectsOf(ctx, h.Number()) == nil {
 		return
 	}
 	_ = l.endLock(ctx, h.Number()) // otherwise the claim becomes stale
@@ -347,7 +373,7 @@ func (l *Locker) ReadLock(ctx context.Context) (*state.Lock, error) {
 // alive sees it at its next heartbeat, and a step of its that began before may
 // still come to an end.
 func (l *Locker) ForceUnlock(ctx context.Context, number uint64) error {
-	current, err := l.ReadLock(ctx)
+	current, err := l.uncached().ReadLock(ctx)
 	if err != nil {
 		return err
 	}
@@ -370,18 +396,34 @@ func (l *Locker) ForceUnlock(ctx context.Context, number uint64) error {
 // older: those are superseded and hold nothing. What the storage keeps stays, and goes
 // with a later lock.
 func (l *Locker) endLock(ctx context.Context, number uint64) error {
-	if err := l.markReleased(ctx, number); err != nil {
-		return err
+	var objects []store.Object
+	failures := parallel.Do(
+		func() error { return l.markReleased(ctx, number) },
+		func() (err error) {
+			objects, err = store.Uncached(l.store).List(ctx, l.lockPrefix())
+			return err
+		},
+	)
+	if failures[0] != nil {
+		return failures[0]
 	}
-	for _, suffix := range []string{heartbeatSuffix, lockSuffix} {
-		if err := l.store.Remove(ctx, l.lockKey(number, suffix)); err != nil && !errors.Is(err, store.ErrChangeDeclined) {
+	removeOwn := func() error {
+		if err := l.removeObjectsOf(ctx, number); !errors.Is(err, store.ErrChangeDeclined) {
 			return err
 		}
+		return nil
 	}
-	objects, err := l.store.List(ctx, l.lockPrefix())
-	if err != nil {
-		return err
-	}
+	return cmp.Or(append(parallel.Do(removeOwn, func() error { return l.removeOlder(ctx, objects, number) }), failures[1])...)
+}
+
+// removeObjectsOf removes the lock object and the heartbeat of a number.
+func (l *Locker) removeObjectsOf(ctx context.Context, number uint64) error {
+	return cmp.Or(parallel.Map([]string{lockSuffix, heartbeatSuffix}, parallel.Unlimited, func(suffix string) error {
+		return l.store.Remove(ctx, l.lockKey(number, suffix))
+	})...)
+}
+
+func (l *Locker) removeOlder(ctx context.Context, objects []store.Object, number uint64) error {
 	for _, o := range objects {
 		if n, _, ok := l.parseLockKey(o.Key); ok && n < number {
 			switch err := l.store.Remove(ctx, o.Key); {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -24,10 +25,13 @@ type unreliable struct {
 	lostReply int            // the number of the call whose reply is lost
 	before    func(call int) // runs before each call
 	calls     int
+	mu        sync.Mutex // makes concurrent calls arrive one after the other
 	changes   []func() error
 }
 
 func (u *unreliable) call(f func() error) error {
+	u.mu.Lock()
+	defer u.mu.Unlock()
 	u.calls++
 	u.before(u.calls)
 	if err := f(); u.calls != u.lostReply {
@@ -37,7 +41,9 @@ func (u *unreliable) call(f func() error) error {
 }
 
 func (u *unreliable) change(f func() error) error {
+	u.mu.Lock()
 	u.changes = append(u.changes, f)
+	u.mu.Unlock()
 	return u.call(f)
 }
 

@@ -61,14 +61,22 @@ func (v lockView) holder() uint64 {
 }
 
 func (l *Locker) lookLocks(ctx context.Context) (lockView, error) {
-	store.InvalidateCache(l.store, l.lockPrefix())
-	return l.recentLocks(ctx)
+	return l.listLocks(ctx, store.Uncached(l.store))
 }
 
 // recentLocks is lookLocks for those who neither take nor renew the lock: a cached listing may answer.
-func (l *Locker) recentLocks(ctx context.Context) (lockView, error) {
+func (l *Locker) recentLocks(ctx context.Context) (lockView, error) { return l.listLocks(ctx, l.store) }
+
+func (l *Locker) recentLocksUnlessHeld(ctx context.Context) (lockView, error) {
+	if view, err := l.recentLocks(ctx); err != nil || view.holder() == 0 {
+		return view, err
+	}
+	return l.lookLocks(ctx)
+}
+
+func (l *Locker) listLocks(ctx context.Context, from store.Store) (lockView, error) {
 	var v lockView
-	objects, err := l.store.List(ctx, l.lockPrefix())
+	objects, err := from.List(ctx, l.lockPrefix())
 	if err != nil {
 		return v, err
 	}
@@ -103,6 +111,7 @@ func (l *Locker) readLock(ctx context.Context, n uint64) (record lockRecord, dat
 
 // readRecord reads a lock object and, for watching, all that its holder writes.
 func (l *Locker) readRecord(ctx context.Context, n uint64) (lockRecord, string, error) {
+	l = l.uncached()
 	record, data, err := l.readLock(ctx, n)
 	if err != nil {
 		return lockRecord{}, "", err
@@ -114,9 +123,20 @@ func (l *Locker) readRecord(ctx context.Context, n uint64) (lockRecord, string, 
 	return record, string(data) + "\x00" + string(beat), nil
 }
 
-// LockedBy tells whether anybody has the lock, and whether that is this process.
+func (l *Locker) uncached() *Locker { return New(store.Uncached(l.store), l.url, l.cluster, l.clock) }
+
+// LockedBy tells whether anybody has the lock, and whether that is this process. It lists the locks again.
 func (l *Locker) LockedBy(ctx context.Context) (anybody, us bool, err error) {
-	view, err := l.recentLocks(ctx)
+	return l.lockedBy(ctx, l.lookLocks)
+}
+
+// RecentlyLockedBy is LockedBy, but the last heartbeat's listing may answer.
+func (l *Locker) RecentlyLockedBy(ctx context.Context) (anybody, us bool, err error) {
+	return l.lockedBy(ctx, l.recentLocks)
+}
+
+func (l *Locker) lockedBy(ctx context.Context, list func(context.Context) (lockView, error)) (anybody, us bool, err error) {
+	view, err := list(ctx)
 	if err != nil || view.holder() == 0 {
 		return false, false, err
 	}

@@ -121,18 +121,11 @@ type blobLocation struct {
 	indexBlob
 }
 
-// readVerifiedFile returns a repository file from the cache r.FileCache, or reads it and adds it there. It returns an
-// ErrDamaged if the file's SHA-256 differs from its name.
+// readVerifiedFile returns a repository file, or an ErrDamaged if its SHA-256 differs from its name.
 func (r Repository) readVerifiedFile(ctx context.Context, dir, id string) ([]byte, error) {
-	if content := r.FileCache.lookup(r.fileKey(dir, id)); content != nil {
-		return content, nil
-	}
 	content, err := store.ReadAll(ctx, r.Store, r.fileKey(dir, id), maxInMemoryFileBytes)
 	if err == nil && contentID(content) != id {
 		err = fmt.Errorf("%w: %s/%s does not match its checksum", ErrDamaged, dir, id)
-	}
-	if err == nil {
-		r.FileCache.add(r.fileKey(dir, id), content)
 	}
 	return content, err
 }
@@ -186,7 +179,7 @@ func (t *treeStore) loadTreeLocations(ctx context.Context) error {
 func (t *treeStore) forEachIndexedBlob(ctx context.Context, visit func(blobLocation)) error {
 	files, err := t.listResticFiles(ctx, indexDir)
 	var mu sync.Mutex
-	for some := range slices.Chunk(files, 4) {
+	for some := range slices.Chunk(files, concurrentReadsOf(files)) {
 		var reading sync.WaitGroup
 		for _, f := range some {
 			reading.Go(func() {

@@ -35,6 +35,7 @@ func (r Repository) RunDirectBackup(ctx context.Context, run RemoteRunner) (Adde
 		}
 	}
 	if err := r.runWithDirectAccess(ctx, settings, io.Discard, run); err != nil {
+		store.Forget(r.Store, r.Prefix) // The host may have stored files, and a lock.
 		return AddedData{}, err
 	}
 	return r.verifyAddedSince(ctx, before)
@@ -117,7 +118,7 @@ func (r Repository) listFilesByDirectory(ctx context.Context) (map[string][]file
 // verifyAddedSince returns what the repository has gained since the listing before. It verifies the new index and
 // snapshot files, and returns an error if there is no new snapshot.
 func (r Repository) verifyAddedSince(ctx context.Context, before map[string][]fileEntry) (added AddedData, err error) {
-	store.RefreshCachedListing(ctx, r.Store, r.Prefix)
+	store.Relist(ctx, r.Store, r.Prefix)
 	after, err := r.listFilesByDirectory(ctx)
 	if err != nil {
 		return added, err

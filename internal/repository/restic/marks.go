@@ -73,6 +73,9 @@ func (r Repository) ClearMark(ctx context.Context, mark MarkerFileName) error {
 // RecordedDamageError returns the damage that the marker file MarkDamaged records, as an ErrDamaged. It returns nil if that
 // file does not exist.
 func (r Repository) RecordedDamageError(ctx context.Context) error {
+	if marks, err := r.Marks(ctx); err == nil && !marks.Has(MarkDamaged) { // A bucket needs two requests to miss a file.
+		return nil
+	}
 	text, err := store.ReadAll(ctx, r.Store, r.Prefix+string(MarkDamaged), store.MaxMetadataObjectBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -94,7 +97,7 @@ func (d recordedDamageError) Unwrap() error { return ErrDamaged }
 func (r Repository) MarkIfDamaged(ctx context.Context, err error) error {
 	if errors.Is(err, ErrDamaged) {
 		// Writing the marker must not recreate the directory of a repository that was removed.
-		if marks, _ := r.Marks(ctx); len(marks) > 0 && !marks.Has(MarkDamaged) {
+		if marks, _ := r.uncached().Marks(ctx); len(marks) > 0 && !marks.Has(MarkDamaged) {
 			_ = r.SetMark(ctx, MarkDamaged, err.Error())
 		}
 	}

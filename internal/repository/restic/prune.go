@@ -55,6 +55,11 @@ func (c ContentsSummary) UnneededSnapshotIDs(needed []string) []string {
 // HasPendingPrune reports whether snapshots were removed, but their data has not been pruned yet.
 func (c ContentsSummary) HasPendingPrune() bool { return c.Marks.Has(pruneDueMark) }
 
+// HasTempFiles reports whether there are temporary files of any age.
+func (c ContentsSummary) HasTempFiles() bool {
+	return slices.ContainsFunc(c.objects, func(o store.Object) bool { return layout.TempFilePattern.MatchString(o.Key) })
+}
+
 // RemoveStaleTempFiles removes the temporary files that killed processes have left, if they were last modified before
 // the given time.
 func (r Repository) RemoveStaleTempFiles(ctx context.Context, c ContentsSummary, before time.Time) error {

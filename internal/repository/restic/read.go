@@ -10,6 +10,9 @@ import (
 	"path"
 	"regexp"
 	"strings"
+	"sync"
+
+	"github.com/requeen/requeen/internal/repository/store"
 )
 
 // StreamFileName is the name of the file in a snapshot that holds a source which was backed up as one tar stream. The
@@ -22,10 +25,14 @@ const DumpFileName = "dump"
 // CheckSnapshotStructure verifies that the index and a snapshot's directories can be read, and that every pack which
 // they refer to exists with the right size. It reads no file contents.
 func (r Repository) CheckSnapshotStructure(ctx context.Context, snapshot string) error {
-	if err := r.verifyFileDigest(ctx, snapshotsDir, snapshot); err != nil {
+	var listing sync.WaitGroup
+	listing.Go(func() { store.Relist(ctx, r.Store, r.Prefix) })
+	err := r.verifyFileDigest(ctx, snapshotsDir, snapshot)
+	listing.Wait()
+	if err != nil {
 		return err
 	}
-	return r.RunStructureCheck(ctx, []string{snapshot})
+	return r.runResticCheck(ctx, []string{snapshot})
 }
 
 // corruptionMessagePattern matches the messages with which restic reports corrupt data. Missing and truncated files are

@@ -20,6 +20,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -30,10 +31,9 @@ import (
 
 // Repository is a restic repository whose files are stored under a key prefix in a store.
 type Repository struct {
-	Store     store.Store
-	Prefix    string // the prefix of all its keys, which ends in a slash
-	Password  string
-	FileCache *FileCache // a cache of files that were already read; may be nil
+	Store    store.Store
+	Prefix   string // the prefix of all its keys, which ends in a slash
+	Password string
 }
 
 // Access holds the permissions of one restic process. The zero value allows only reading, and hides all snapshots.
@@ -126,6 +126,12 @@ type Command struct {
 
 // RunLocally runs restic on this machine against the repository, with the permissions a. It returns what restic has added.
 func (r Repository) RunLocally(ctx context.Context, a Access, c Command) (AddedData, error) {
+	var prefetching sync.WaitGroup
+	defer prefetching.Wait()
+	if store.IsCached(r.Store) { // restic asks for one thing at a time.
+		prefetching.Go(func() { _, _ = r.listResticFiles(ctx, snapshotsDir) })
+		r.prefetch(ctx, a.VisibleSnapshotIDs...)
+	}
 	if program := inProcessProgram(ctx); program != nil {
 		return r.runInProcess(ctx, a, c, program)
 	}

@@ -195,7 +195,7 @@ func (s *server) sendFile(w http.ResponseWriter, r *http.Request, dir, id string
 		return nil
 	}
 	name := strings.TrimPrefix(s.fileKey(dir, id), s.Prefix)
-	in, size, err := s.openRangeCached(r.Context(), s.Prefix+name, offset, length)
+	in, size, err := s.Store.OpenRange(r.Context(), s.Prefix+name, offset, length)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: %s", errFileMissing, name)
 	}
@@ -315,7 +315,7 @@ func (r Repository) verifyFileDigest(ctx context.Context, dir, id string) error 
 // hashFileAndVerify copies a file to digest, and then calls isAsExpected. It returns an ErrDamaged if that reports
 // false, or if the file is missing.
 func (r Repository) hashFileAndVerify(ctx context.Context, dir, id string, digest io.Writer, isAsExpected func() bool) error {
-	in, err := r.Store.Open(ctx, r.fileKey(dir, id))
+	in, err := r.uncached().Store.Open(ctx, r.fileKey(dir, id))
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: %s/%s is missing", ErrDamaged, dir, id)
 	}

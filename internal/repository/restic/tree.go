@@ -63,6 +63,7 @@ func (r Repository) OpenSourceReader(ctx context.Context, snapshot, folder strin
 		},
 		snapshot: snapshot, chunks: map[staging.ChunkID]chunkLocation{},
 	}}
+	r.prefetch(ctx, snapshot)
 	if err := t.loadMasterKey(ctx); err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"path"
 	"strconv"
 
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
@@ -80,6 +81,7 @@ func (t *treeStore) walkEntries(
 // CheckRepeatedSnapshot is CheckSnapshotStructure for a snapshot whose trees restic has checked before, so that only
 // the storage can have damaged them. It starts restic only to diagnose a failure.
 func (r Repository) CheckRepeatedSnapshot(ctx context.Context, snapshot string) error {
+	store.Relist(ctx, r.Store, r.Prefix)
 	if r.verifyStructure(ctx, snapshot) == nil {
 		return nil
 	}

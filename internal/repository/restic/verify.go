@@ -1,45 +1,48 @@
 package restic
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
 // VerifyKeyAndSnapshotFile verifies that the repository exists, and that its key files and the file of one snapshot are
 // intact. It needs no password, and reads no index or pack.
 func (r Repository) VerifyKeyAndSnapshotFile(ctx context.Context, snapshot string) error {
-	exists, err := r.Exists(ctx)
-	if err == nil && !exists {
-		err = fmt.Errorf("%w: %s is missing", ErrDamaged, configFile)
-	}
-	if err == nil {
-		err = r.verifyKeyAndConfig(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	return r.verifyFileDigest(ctx, snapshotsDir, snapshot)
+	return cmp.Or(parallel.Do(
+		func() error { return r.verifyKeyAndConfig(ctx) },
+		func() error { return r.verifyFileDigest(ctx, snapshotsDir, snapshot) },
+	)...)
 }
 
 // verifyKeyAndConfig verifies the key files against the digests in their names. The config file's name is not a digest,
 // so that file is verified by decrypting it, if the password is known.
 func (r Repository) verifyKeyAndConfig(ctx context.Context) error {
-	if err := r.verifyDigestsInDirectory(ctx, keysDir); err != nil || r.Password == "" {
+	var config []byte
+	readConfig := func() (err error) {
+		config, err = store.ReadAll(ctx, r.uncached().Store, r.Prefix+configFile, store.MaxMetadataObjectBytes)
+		if errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("%w: %s is missing", ErrDamaged, configFile)
+		}
+		return err
+	}
+	err := cmp.Or(parallel.Do(readConfig, func() error { return r.verifyDigestsInDirectory(ctx, keysDir) })...)
+	if err != nil || r.Password == "" {
 		return err
 	}
 	t := treeStore{Repository: r}
 	if err := t.loadMasterKey(ctx); err != nil {
-		return err
-	}
-	config, err := store.ReadAll(ctx, r.Store, r.Prefix+configFile, store.MaxMetadataObjectBytes)
-	if err != nil {
 		return err
 	}
 	if _, err := t.masterKey.decrypt(config); err != nil {
@@ -51,7 +54,7 @@ func (r Repository) verifyKeyAndConfig(ctx context.Context) error {
 // verifyDigestsInDirectory verifies every file in a directory against the digest in its name. Only for the keys is an
 // empty directory damage.
 func (r Repository) verifyDigestsInDirectory(ctx context.Context, dir string) error {
-	list, err := r.listResticFiles(ctx, dir)
+	list, err := r.uncached().listResticFiles(ctx, dir)
 	if err == nil && len(list) == 0 && dir == keysDir {
 		return fmt.Errorf("%w: its key is missing", ErrDamaged)
 	}
@@ -81,6 +84,12 @@ func (r Repository) diagnoseReadFailure(ctx context.Context, err error) error {
 // RunStructureCheck runs restic check on the index, the pack sizes and the directories of the given snapshots. It ignores
 // snapshots that don't exist, and reads no file contents.
 func (r Repository) RunStructureCheck(ctx context.Context, snapshots []string) error {
+	store.Relist(ctx, r.Store, r.Prefix)
+	return r.runResticCheck(ctx, snapshots)
+}
+
+// runResticCheck is RunStructureCheck for a caller that has just listed the repository again.
+func (r Repository) runResticCheck(ctx context.Context, snapshots []string) error {
 	release, err := acquireCheckSlot(ctx)
 	if err != nil {
 		return err
@@ -137,6 +146,9 @@ func (r Repository) ReadBackPortions(
 	least := days & -days
 	days = min(days, max(least, maxCatchUpReadBackBytes/(s.RepositoryBytes/s.PortionCount+1)))
 	s.Number = day.Unix()/(24*60*60)%s.PortionCount + 1
+	var due []func() error
+	var mu sync.Mutex
+	var hasFailed atomic.Bool
 	for _, dir := range dirs {
 		for _, f := range files[dir] {
 			n, _ := strconv.ParseInt(f.Name[:8], 16, 64)
@@ -144,16 +156,25 @@ func (r Repository) ReadBackPortions(
 			if dir != keysDir && daysSinceDue >= days {
 				continue
 			}
-			if err := r.verifyDigestUnlessPruned(ctx, dir, f); err != nil {
-				return s, err
-			}
-			s.Bytes += f.Size
-			if reads != nil {
-				reads(s.Bytes)
-			}
+			due = append(due, func() error {
+				if hasFailed.Load() {
+					return nil
+				}
+				if err := r.verifyDigestUnlessPruned(ctx, dir, f); err != nil {
+					hasFailed.Store(true)
+					return err
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				if s.Bytes += f.Size; reads != nil {
+					reads(s.Bytes)
+				}
+				return nil
+			})
 		}
 	}
-	return s, nil
+	err := cmp.Or(parallel.Map(due, store.MaxConcurrentReads, func(read func() error) error { return read() })...)
+	return s, err
 }
 
 // verifyDigestUnlessPruned verifies a file against the digest in its name, but accepts a file that was deleted after it
@@ -161,7 +182,7 @@ func (r Repository) ReadBackPortions(
 func (r Repository) verifyDigestUnlessPruned(ctx context.Context, dir string, f fileEntry) error {
 	err := r.verifyFileDigest(ctx, dir, f.Name)
 	if errors.Is(err, ErrDamaged) {
-		if list, unlisted := r.listResticFiles(ctx, dir); unlisted != nil || !slices.Contains(list, f) {
+		if list, unlisted := r.uncached().listResticFiles(ctx, dir); unlisted != nil || !slices.Contains(list, f) {
 			return unlisted
 		}
 	}

@@ -30,6 +30,14 @@ type Remote interface {
 	MaxOutage() time.Duration
 }
 
+// Bucket is implemented by stores that hold their own credentials and connections, which a command opens only once.
+type Bucket interface {
+	Store
+	// WithListingRetries returns a store with the same connections, which retries listings for half a minute while the
+	// server is busy.
+	WithListingRetries() Store
+}
+
 // RootLister is implemented by stores that can't detect by themselves whether their root lies inside another
 // repository. They list their root so that CheckNotInsideRepository can decide.
 type RootLister interface {
@@ -58,7 +66,7 @@ func ListKeys(ctx context.Context, s Store, prefix string) ([]Object, error) {
 	if !isFaster {
 		return s.List(ctx, prefix)
 	}
-	l, _ := withoutCacheAndRetries(s).(logged)
+	l, _ := withoutViewAndRetries(s).(logged)
 	call := l.begin("list", prefix)
 	objects, err := lister.ListKeys(ctx, prefix)
 	call.End(err)
@@ -74,9 +82,9 @@ type UploadSweeper interface {
 }
 
 // As returns s as the optional interface T, and reports whether the backend implements T. It looks through the wrappers
-// for caching, logging and outages.
+// for the view, logging and outages.
 func As[T any](s Store) (T, bool) {
-	s = withoutCacheAndRetries(s)
+	s = withoutViewAndRetries(s)
 	if l, ok := s.(logged); ok {
 		s = l.Store
 	}
@@ -87,9 +95,9 @@ func As[T any](s Store) (T, bool) {
 	return optional, ok
 }
 
-// withoutCacheAndRetries returns s without the wrappers for caching and outages. The logging wrapper stays.
-func withoutCacheAndRetries(s Store) Store {
-	s = withoutCache(s)
+// withoutViewAndRetries returns s without the wrappers for the view and outages. The logging wrapper stays.
+func withoutViewAndRetries(s Store) Store {
+	s = withoutView(s)
 	if w, ok := s.(retryingStore); ok {
 		return w.Store
 	}
@@ -134,13 +142,12 @@ type ChecksumVerifier interface {
 // PutWithChecksum stores an object with a checksum in a store whose VerifiesChecksums has returned true. If it succeeds, the
 // server holds exactly these bytes.
 func PutWithChecksum(ctx context.Context, s Store, key string, content []byte, sum [sha256.Size]byte) error {
-	defer InvalidateCache(s, key)
 	c, _ := As[ChecksumVerifier](s)
-	l, _ := withoutCacheAndRetries(s).(logged)
+	l, _ := withoutViewAndRetries(s).(logged)
 	call := l.begin("store", fmt.Sprintf("%s, %d bytes, with a checksum", key, len(content)))
 	err := c.PutWithChecksum(ctx, key, content, sum)
 	call.End(err)
-	return err
+	return recordChange(s, written, Object{Key: key, Size: int64(len(content))}, err)
 }
 
 // ServerHasher is implemented by stores whose server may be able to compute the SHA-256 of a stored object.

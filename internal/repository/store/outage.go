@@ -48,7 +48,7 @@ func (o *OutageTracker) WrapWithRetries(s Store) Store {
 
 // OutageTrackerOf returns the OutageTracker that wraps s, or nil if there is none.
 func OutageTrackerOf(s Store) *OutageTracker {
-	w, _ := withoutCache(s).(retryingStore)
+	w, _ := withoutView(s).(retryingStore)
 	return w.outage
 }
 

@@ -61,8 +61,6 @@ type Options struct {
 	SeenRepositoriesDir string
 	// WillStoreNoBackup is set if no backup will be stored. The only remedy for an unmounted disk is then to mount it.
 	WillStoreNoBackup bool
-	// RetryBusyListings makes listings retry for half a minute while the server is busy.
-	RetryBusyListings bool
 }
 
 // ErrChangeDeclined marks a change that a storage refuses permanently, for example because the credentials may only add
@@ -72,9 +70,12 @@ var ErrChangeDeclined = errors.New("the storage declines the change")
 // ErrUnderRetention is the ErrChangeDeclined for an object that is under a retention policy or a legal hold.
 var ErrUnderRetention = fmt.Errorf("%w: the object is protected", ErrChangeDeclined)
 
-// MaxConcurrentReads is the number of small objects that are read concurrently. Each read takes a round trip, and a
-// repository may hold thousands of them.
+// MaxConcurrentReads is the number of objects or ranges of up to a few megabytes that are read concurrently.
 const MaxConcurrentReads = 8
+
+// MaxConcurrentRequests is the number of concurrent requests for listings and small objects. Each takes a round trip,
+// and a repository may hold thousands of such objects.
+const MaxConcurrentRequests = 32
 
 // MaxMetadataObjectBytes is the maximum number of bytes that are read from a small metadata object: a lock, a note, a pin or the
 // repository's marker.

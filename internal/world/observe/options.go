@@ -62,9 +62,9 @@ type Options struct {
 	SeenRepositories string
 	// WorkerEngines carries the workers' engine information from one observation to the next. It may be nil.
 	WorkerEngines *WorkerEngineCache
-	// Manifests and Upkeep are those of repository.Options.
-	Manifests *repository.ManifestCache
-	Upkeep    repository.DailyTaskDir
+	// View and CopiesDir are those of repository.Options.
+	View      *repository.View
+	CopiesDir string
 	// Drilled stands in for the repository's listing, and counts as a backup of the observed swarm: that of a sandbox.
 	Drilled *state.Backup
 	// TryLocks finds out of storages that were never used whether they can hold a lock,

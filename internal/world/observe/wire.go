@@ -85,7 +85,8 @@ func openRepository(ctx context.Context, cluster string, d schema.Repository, o 
 	r, err := repository.Open(ctx, repository.Options{
 		Name: d.Name, URL: d.URL, AsOf: d.AsOf, Cluster: cluster, IsOfOriginal: d.IsReadOnly,
 		Recipients: d.Recipients, Plaintext: d.Plaintext, IdentityFile: d.Identity,
-		VerifyKeys: d.VerifyKeys, Seen: o.SeenRepositories, Manifests: o.Manifests, Upkeep: o.Upkeep, OpenStore: o.OpenStore,
+		VerifyKeys: d.VerifyKeys, Seen: o.SeenRepositories, OpenStore: o.OpenStore,
+		View: o.View, Reuse: repository.ReuseAnswers, CopiesDir: o.CopiesDir,
 	})
 	if err != nil {
 		return nil, err

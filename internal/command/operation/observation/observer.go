@@ -49,7 +49,7 @@ func NewObserver(ws *workspace.Workspace) *Observer {
 func (o *Observer) Observe(ctx context.Context, options observe.Options) (*state.State, error) {
 	ws := o.ws
 	options.Now, options.OpenStore, options.ReadSources = ws.Now, ws.OpenRepositoryStorage, o.readSources
-	options.Manifests, options.Upkeep, options.Drilled = &ws.ManifestCache, ws.DailyMaintenanceDir, ws.BackupBeingDrilled()
+	options.View, options.CopiesDir, options.Drilled = ws.RepositoryView(), ws.CopiesDir(), ws.BackupBeingDrilled()
 	options.SeenRepositories = catalog.SeenRepositoriesDir(ws.JournalRoot())
 	options.DataRoots, options.Slow, options.Deaf = maps.Clone(o.lastDockerDataRootByNode),
 		o.reportSlowHost, &o.unresponsiveEngines
@@ -98,8 +98,8 @@ func (o *Observer) ObserveRepositoriesWithWAL(ctx context.Context) []state.Repos
 
 func (o *Observer) observeRepositories(ctx context.Context, listsWAL bool) []state.Repository {
 	return observe.Repositories(ctx, o.ws.Config(), observe.Options{Now: o.ws.Now, OpenStore: o.ws.OpenRepositoryStorage,
-		SeenRepositories: catalog.SeenRepositoriesDir(o.ws.JournalRoot()), Manifests: &o.ws.ManifestCache,
-		ReadSources: o.readSources, Storage: listsWAL})
+		SeenRepositories: catalog.SeenRepositoriesDir(o.ws.JournalRoot()), View: o.ws.RepositoryView(),
+		CopiesDir: o.ws.CopiesDir(), ReadSources: o.readSources, Storage: listsWAL})
 }
 
 // readSources decrypts the list of a backup's sources.

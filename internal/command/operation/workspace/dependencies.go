@@ -7,13 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/command/catalog"
-	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/host/ssh"
-	"github.com/requeen/requeen/schema"
 )
 
 // Dependencies connect a command to hosts, storage, the clock and the environment, so that tests can replace them.
@@ -78,13 +75,6 @@ func (d Dependencies) LookupEnv(name string) (value string, isSet bool) {
 func (d Dependencies) Getenv(name string) string {
 	value, _ := d.LookupEnv(name)
 	return value
-}
-
-// RepositoryOptions returns the options that open a declared repository.
-func (d Dependencies) RepositoryOptions(cfg *schema.Config, r schema.Repository, journal string) repository.Options {
-	options := catalog.RepositoryOptions(cfg, r, journal)
-	options.OpenStore = d.OpenRepositoryStorage
-	return options
 }
 
 // SystemClock is the real clock, by which runs and waits measure time.

@@ -17,7 +17,6 @@ func (w *Workspace) EffectsOptions() reach.Options {
 		Pool:                     w.hostConnections,
 		Nodes:                    map[string]reach.Node{},
 		Repositories:             map[string]repository.Options{},
-		ManifestCache:            &w.ManifestCache,
 		Salvage:                  w.NewSalvage(cfg.Repositories),
 		DirectAccessByRepository: map[string]bool{},
 		StoresUnlockKeyByBlock:   storesUnlockKeyByBlock(cfg),

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -50,6 +51,20 @@ func (v *DecryptedBackupCache) HasAsOfChanged() bool { return v.hasAsOfChanged }
 
 // DecryptedBackupCache returns the cache for the current value of -as-of.
 func (w *Workspace) DecryptedBackupCache() *DecryptedBackupCache { return w.decryptedBackupCache }
+
+// RepositoryView returns the view that all of the command's repositories share.
+func (w *Workspace) RepositoryView() *repository.View { return w.repositoryView }
+
+// CopiesDir returns the directory in which commands keep copies of small objects for each other.
+func (w *Workspace) CopiesDir() string { return filepath.Join(w.JournalRoot(), ".copies") }
+
+// RepositoryOptions returns the options for opening a declared repository, which keeps the command's view up to date.
+// journal is the directory for this machine's records, or "".
+func (w *Workspace) RepositoryOptions(cfg *schema.Config, r schema.Repository, journal string) repository.Options {
+	options := catalog.RepositoryOptions(cfg, r, journal)
+	options.OpenStore, options.View, options.CopiesDir = w.OpenRepositoryStorage, w.repositoryView, w.CopiesDir()
+	return options
+}
 
 // OpenRepository opens one declared repository.
 func (w *Workspace) OpenRepository(ctx context.Context, r schema.Repository) (*repository.Repository, error) {

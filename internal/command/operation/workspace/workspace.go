@@ -29,8 +29,6 @@ type Workspace struct {
 	ScheduleNodeName string
 	// DailyMaintenanceDir limits the read-back and the pruning of a schedule that runs several times a day.
 	DailyMaintenanceDir repository.DailyTaskDir
-	// ManifestCache caches the manifests that were read from the repositories.
-	ManifestCache repository.ManifestCache
 
 	config            *schema.Config
 	configBeforeMove  *schema.Config // nil unless UseConfigAfterMove has replaced config
@@ -40,21 +38,23 @@ type Workspace struct {
 	observationFromFile *state.State
 	backupBeingDrilled  *state.Backup
 
+	repositoryView       *repository.View
 	decryptedBackupCache *DecryptedBackupCache
 	suggestedAsOfCommand string // the command that SuggestAsOfForLostBackups has printed
 }
 
 // New returns a workspace that has not loaded its configuration yet.
 func New(options Options) *Workspace {
-	return &Workspace{Options: options, decryptedBackupCache: newDecryptedBackupCache()}
+	return &Workspace{Options: options, repositoryView: new(repository.View), decryptedBackupCache: newDecryptedBackupCache()}
 }
 
 // WithConfig returns a workspace for another configuration of the same hosts, such as the source or the target of a
-// move. It borrows the connections, so it must not be closed. It has its own copy of the options, and its own caches.
+// move. It borrows the connections and the view of the repositories, so it must not be closed. It has its own options
+// and decrypted backups.
 func (w *Workspace) WithConfig(cfg *schema.Config) *Workspace {
 	derived := New(w.Options)
 	derived.config, derived.hostConnections, derived.DailyMaintenanceDir = cfg, w.hostConnections, w.DailyMaintenanceDir
-	derived.hasInjectedConfig = true
+	derived.hasInjectedConfig, derived.repositoryView = true, w.repositoryView
 	derived.ArgsForAsOfSuggestion = nil // only the command's own workspace suggests -as-of
 	return derived
 }
@@ -145,7 +145,7 @@ func (w *Workspace) Close() {
 // CloseAndForgetConfig closes the workspace, so that the next Load or Open reads the configuration and connects again.
 func (w *Workspace) CloseAndForgetConfig() {
 	w.Close()
-	w.config, w.hostConnections = nil, nil
+	w.config, w.hostConnections, w.repositoryView = nil, nil, new(repository.View)
 }
 
 // Config returns the configuration, or nil before Load.

@@ -171,14 +171,14 @@ func (s *Store) isListed(ctx context.Context, bucket *blob.Bucket, key string) (
 // than the limit for transfers (Patience), because it also delays a recovery that could do without the repository.
 const busyListingRetryTimeout = 30 * time.Second
 
-// listWithRetries returns all entries of a listing. If the store was opened to retry listings, it retries for up to
+// listWithRetries returns all entries of a listing. For a store from WithListingRetries, it retries for up to
 // busyListingRetryTimeout while the server is busy.
 func (s *Store) listWithRetries(ctx context.Context, bucket *blob.Bucket, o *blob.ListOptions) ([]*blob.ListObject, error) {
 	for began, try := time.Now(), 1; ; try++ {
 		list, err := s.listOnce(ctx, bucket, o)
 		response, _ := s.Service.Answered(err)
 		busy := response.Status >= http.StatusInternalServerError || response.Status == http.StatusTooManyRequests
-		mayRetry := err != nil && s.retriesBusyListings && busy
+		mayRetry := err != nil && ctx.Value(retriesListingsKey{}) != nil && busy
 		if !mayRetry || time.Since(began) > busyListingRetryTimeout {
 			return list, s.Service.Explain(err)
 		}
@@ -306,19 +306,17 @@ func (s *Store) Close() error {
 
 // BucketLocation is the parsed URL of a repository in object storage: its bucket, key prefix and parameters.
 type BucketLocation struct {
-	redactedURL         string     // the URL without credentials, for messages
-	Name                string     // the name of the bucket
-	retriesBusyListings bool       // whether listings are retried for longer than the library retries them
-	minPartSize         int64      // the minimum size of an upload's parts in bytes, from the parameter part_size
-	KeyPrefix           string     // the start of every key: "" or "some/path/"
-	UnconsumedQuery     url.Values // the URL's parameters that have not been consumed yet
+	redactedURL     string     // the URL without credentials, for messages
+	Name            string     // the name of the bucket
+	minPartSize     int64      // the minimum size of an upload's parts in bytes, from the parameter part_size
+	KeyPrefix       string     // the start of every key: "" or "some/path/"
+	UnconsumedQuery url.Values // the URL's parameters that have not been consumed yet
 }
 
 // ParseLocation extracts the bucket, the key prefix and the parameters from the URL in a store's options.
 func ParseLocation(o store.Options) BucketLocation {
 	p := BucketLocation{
 		redactedURL: o.RedactedURL, Name: o.URL.Host, KeyPrefix: strings.Trim(o.URL.Path, "/"), UnconsumedQuery: o.URL.Query(),
-		retriesBusyListings: o.RetryBusyListings,
 	}
 	mebibytes, _ := strconv.ParseInt(p.TakeParameter("part_size"), 10, 64) // repourl has validated the value
 	p.minPartSize = mebibytes << 20

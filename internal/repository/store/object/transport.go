@@ -44,7 +44,7 @@ func Tune(tr *http.Transport) {
 	if tr.TLSClientConfig != nil {
 		tr.TLSClientConfig.NextProtos = nil // a copied transport has HTTP/2 in it
 	}
-	tr.MaxIdleConnsPerHost = max(tr.MaxIdleConnsPerHost, store.MaxConcurrentReads)
+	tr.MaxIdleConnsPerHost = max(tr.MaxIdleConnsPerHost, 2*store.MaxConcurrentRequests)
 	tr.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dialer.DialContext(ctx, network, address)
 		if err != nil {

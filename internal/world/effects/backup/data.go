@@ -80,6 +80,9 @@ func (room *Effects) putData(ctx context.Context, writer *repository.Writer, man
 // begun is a writer for a backup, with what was stored ahead of it.
 func begun(ctx context.Context, repo *repository.Repository, id string, data []ports.StoredData) (*repository.Writer, error) {
 	if len(data) == 0 {
+		if err := repo.RemoveIncomplete(ctx, id); err != nil {
+			return nil, occupied(err)
+		}
 		return repo.Create(ctx, id)
 	}
 	writer, err := repo.Continue(ctx, id, ahead(data))

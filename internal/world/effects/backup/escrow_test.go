@@ -65,7 +65,7 @@ func TestEscrow(t *testing.T) {
 		at := time.Date(2026, 3, 1, 4, 0, 0, 0, time.UTC)
 		b, err := room.Put(t.Context(), repo, swarmcopy.SwarmDirectoryCopy{TarPath: archive, TarBytes: int64(tar.Len())}, state.Backup{ID: "20260301T040000Z-0a1b2c", Kind: state.KindRegular,
 			Cluster: "prod", Backup: "state", SwarmID: report.ClusterID, TakenAt: at, Raft: report, Verified: contents.LevelRaft,
-			Autolocked: true, KeySHA256: raftdir.Fingerprint([]byte(raftdirtest.UnlockKey))}, []byte(raftdirtest.UnlockKey), nil, func(ports.StoreProgress) {})
+			Autolocked: true, KeySHA256: raftdir.Fingerprint([]byte(raftdirtest.UnlockKey))}, []byte(raftdirtest.UnlockKey), func(ports.StoreProgress) {})
 		if err != nil || b.KeyEscrowed() != escrow {
 			t.Fatalf("escrow %v: %+v, %v", escrow, b.Stored, err)
 		}

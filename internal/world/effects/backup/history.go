@@ -11,31 +11,42 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/reach"
 )
 
-// withRunRecorded has each host with data remember the backup, and returns the data with the hosts' records. It is called
-// after the data was read, so that a snapshot which remembers the backup also has its data.
-func (room *Effects) withRunRecorded(ctx context.Context, req ports.StoreRequest) []ports.StoredData {
+// runRecords holds what each of the nodes has answered when it was to remember a backup.
+type runRecords struct {
+	nodes    []string
+	runs     []*state.StoringRun
+	problems []error
+}
+
+func isOnHost(d ports.StoredData) bool { return d.Data.IsOnHostDisk() }
+
+// recordRun has each host with data remember the backup. It is called after the data was read, so that a snapshot which
+// remembers the backup also has its data.
+func (room *Effects) recordRun(ctx context.Context, req ports.StoreRequest) (r runRecords) {
 	if req.Undoes != "" { // No backup continues it.
-		return req.Data
+		return r
 	}
-	isOnHost := func(d ports.StoredData) bool { return d.Data.IsOnHostDisk() }
-	nodes := lists.SortedUnique(lists.Map(lists.Filter(req.Data, isOnHost), func(d ports.StoredData) string { return d.Data.Node }))
-	problems := make([]error, len(nodes))
-	runs := parallel.Map(nodes, reach.MaxConcurrentNodes, func(node string) *state.StoringRun {
+	r.nodes = lists.SortedUnique(lists.Map(lists.Filter(req.Data, isOnHost), func(d ports.StoredData) string { return d.Data.Node }))
+	r.runs, r.problems = parallel.MapWithErrors(r.nodes, reach.MaxConcurrentNodes, func(node string) (*state.StoringRun, error) {
 		history, err := room.Reach.RecordRun(ctx, node, req.Run.Cluster, req.Run.ID)
 		if err != nil {
-			problems[slices.Index(nodes, node)] = err
-			return nil
+			return nil, err
 		}
-		return history.LastRun(node)
+		return history.LastRun(node), nil
 	})
-	for _, problem := range problems {
+	return r
+}
+
+// applyTo returns a request's data with the hosts' records, and reports the hosts that have taken none.
+func (r runRecords) applyTo(req ports.StoreRequest) []ports.StoredData {
+	for _, problem := range r.problems {
 		if problem != nil && req.NoteUnrecorded != nil {
 			req.NoteUnrecorded(problem)
 		}
 	}
 	return lists.Map(req.Data, func(d ports.StoredData) ports.StoredData {
-		if isOnHost(d) {
-			d.Data.Run = runs[slices.Index(nodes, d.Data.Node)]
+		if at := slices.Index(r.nodes, d.Data.Node); at >= 0 && isOnHost(d) {
+			d.Data.Run = r.runs[at]
 		}
 		return d
 	})

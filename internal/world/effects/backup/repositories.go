@@ -84,7 +84,7 @@ func stays(ctx context.Context, repo *repository.Repository, q ports.Removal, id
 
 // Sweep removes what uploads and removals that were cut left.
 func (room *Effects) Sweep(ctx context.Context, name string) error {
-	repo, err := room.Reach.OpenRepository(ctx, name)
+	repo, err := room.Reach.OpenRepositoryWithView(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (room *Effects) Sweep(ctx context.Context, name string) error {
 
 // PruneSnapshots removes the incremental data that no backup needs.
 func (room *Effects) PruneSnapshots(ctx context.Context, name string, released bool, progress func(ports.StoreProgress)) ([]string, error) {
-	repo, err := room.Reach.OpenRepositoryForPruning(ctx, name, reach.WithReadBackProgress(progress))
+	repo, err := room.Reach.OpenRepositoryForBackup(ctx, name, reach.WithReadBackProgress(progress))
 	if err != nil {
 		return nil, err
 	}

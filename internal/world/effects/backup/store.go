@@ -3,6 +3,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,17 +61,26 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 		return state.Backup{}, err
 	}
 	defer repo.Close()
+	// All that does not depend on the copy goes on while that is fetched and proved.
+	var background sync.WaitGroup
+	defer background.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	listening := room.startListeningPortsQuery(ctx, req.Data)
-	if len(req.Data) == 0 { // what was stored ahead stays
-		if err := repo.RemoveIncomplete(ctx, req.Run.ID); err != nil {
-			return state.Backup{}, occupied(err)
-		}
-	}
+	given := req // The background must not read req, whose data are replaced below.
+	recorded := sync.OnceValue(func() runRecords { return room.recordRun(ctx, given) })
+	background.Go(func() { recorded() })
 	// This run has the repository's lock, so nobody else writes there: what a
 	// cut upload left an hour ago will not be finished. What of it can't be removed takes room,
 	// and keeps no backup from being stored.
-	if _, err := repo.Sweep(ctx, func(id string) bool { return id == req.Run.ID }, cutFor, room.Reach.Now()); err != nil && ctx.Err() != nil {
-		return state.Backup{}, err
+	sweep := sync.OnceFunc(func() {
+		_, _ = repo.Sweep(ctx, func(id string) bool { return id == given.Run.ID }, cutFor, room.Reach.Now())
+	})
+	background.Go(sweep)
+	begin := sync.OnceValues(func() (*repository.Writer, error) { return begun(ctx, repo, given.Run.ID, given.Data) })
+	// A drill may find damage in what was stored ahead, and reading archives back is in vain if the copy is bad.
+	if req.Drill == "" && !slices.ContainsFunc(ahead(req.Data), func(o state.StoredObject) bool { return !o.InRestic() }) {
+		background.Go(func() { _, _ = begin() })
 	}
 	earlier, err := repo.List(ctx)
 	if err != nil {
@@ -118,15 +128,50 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 	if err := room.Drills.Drilled(ctx, drill.DrillLimit, copied, key, req, &manifest, progress); err != nil {
 		return state.Backup{}, err
 	}
-	stored, err := room.Put(ctx, repo, copied, manifest, key, room.withRunRecorded(ctx, req), progress)
+	data := recorded().applyTo(req)
+	sweep()
+	writer, err := begin()
+	if err != nil {
+		return state.Backup{}, err
+	}
+	background.Go(func() { room.noteDisks(ctx, req.DataRoots) })
+	if err := room.putObjects(ctx, writer, copied, &manifest, key, data, progress); err != nil {
+		return state.Backup{}, abort(ctx, writer, err)
+	}
+	stored, err := room.openAndCommit(ctx, repo, writer, manifest, key, progress)
 	if err == nil {
-		room.reportStored(repo, &stored)
-		var noting sync.WaitGroup
-		noting.Go(func() { room.noteDisks(ctx, req.DataRoots) })
-		room.openBack(ctx, repo, &stored, key, progress)
-		noting.Wait()
+		background.Wait()
 	}
 	return stored, err
+}
+
+// openAndCommit commits a backup, and opens it with the identity. A small one is opened first, so that its manifest is
+// written only once.
+func (room *Effects) openAndCommit(
+	ctx context.Context, repo *repository.Repository, writer *repository.Writer, manifest state.Backup, key []byte,
+	progress func(ports.StoreProgress),
+) (state.Backup, error) {
+	uncommitted, written := writer.Uncommitted(ctx, manifest), manifest
+	var noting sync.WaitGroup
+	defer noting.Wait()
+	if uncommitted != nil && room.opens(ctx, uncommitted, manifest, key, progress) {
+		repository.MarkChecked(&written, contents.LevelRaft, !manifest.PlainStored, room.Reach.Now().UTC())
+		manifest.OpenedAt = written.OpenedAt
+		noting.Go(func() { noteKeyHolder(ctx, repo, written) })
+	}
+	if err := writer.Commit(ctx, written); err != nil {
+		return state.Backup{}, abort(ctx, writer, err)
+	}
+	room.reportStored(repo, &manifest)
+	if uncommitted == nil {
+		room.openBack(ctx, repo, &manifest, key, progress)
+	}
+	return manifest, nil
+}
+
+// abort removes what a failed backup has put, and returns the failure together with its own.
+func abort(ctx context.Context, writer *repository.Writer, failure error) error {
+	return errors.Join(failure, writer.Abort(context.WithoutCancel(ctx)))
 }
 
 func (room *Effects) reportStored(repo *repository.Repository, b *state.Backup) {
@@ -169,23 +214,34 @@ func takenBefore(list []state.Backup, copied, now time.Time) []state.Backup {
 // identity may open with another of its recipients' and is kept: status goes on
 // to say that nobody opened it.
 func (room *Effects) openBack(ctx context.Context, repo *repository.Repository, b *state.Backup, unlockKey []byte, progress func(ports.StoreProgress)) {
-	identity := room.Reach.Repositories[repo.Name()].IdentityFile
-	if _, err := os.Stat(identity); identity == "" || err != nil && !b.PlainStored { // as on a schedule's host
-		return
-	}
-	progress(ports.StoreProgress{Stage: "open"})
-	checked, err := contents.Opens(ctx, repo.WithNewCache(), *b, true, unlockKey)
-	if err != nil || checked.Level != contents.LevelRaft {
+	if !room.opens(ctx, repo.WithNewCache(), *b, unlockKey, progress) {
 		return
 	}
 	var noting sync.WaitGroup
 	defer noting.Wait()
-	if !b.PlainStored {
-		opened := *b
-		noting.Go(func() { _ = repo.NoteKeyHolder(ctx, opened) }) // The next backup tries again.
-	}
+	opened := *b
+	noting.Go(func() { noteKeyHolder(ctx, repo, opened) })
 	if at := room.Reach.Now().UTC(); repo.RecordChecked(ctx, b.ID, contents.LevelRaft, !b.PlainStored, at) == nil && !b.PlainStored {
 		b.OpenedAt = at
+	}
+}
+
+// opens reports whether the identity is at hand, and opens the backup down to its raft log.
+func (room *Effects) opens(
+	ctx context.Context, repo *repository.Repository, b state.Backup, unlockKey []byte, progress func(ports.StoreProgress),
+) bool {
+	identity := room.Reach.Repositories[repo.Name()].IdentityFile
+	if _, err := os.Stat(identity); identity == "" || err != nil && !b.PlainStored { // as on a schedule's host
+		return false
+	}
+	progress(ports.StoreProgress{Stage: "open"})
+	checked, err := contents.Opens(ctx, repo, b, true, unlockKey)
+	return err == nil && checked.Level == contents.LevelRaft
+}
+
+func noteKeyHolder(ctx context.Context, repo *repository.Repository, opened state.Backup) {
+	if !opened.PlainStored {
+		_ = repo.NoteKeyHolder(ctx, opened) // The next backup tries again.
 	}
 }
 
@@ -313,43 +369,59 @@ func (room *Effects) manifest(req ports.StoreRequest, report state.RaftReport, k
 	return b
 }
 
-func (room *Effects) Put(ctx context.Context, repo *repository.Repository, c swarmcopy.SwarmDirectoryCopy, manifest state.Backup, key []byte, data []ports.StoredData, progress func(ports.StoreProgress)) (_ state.Backup, err error) {
-	writer, err := begun(ctx, repo, manifest.ID, data)
+// Put stores a copy of a swarm directory as a backup without application data.
+func (room *Effects) Put(
+	ctx context.Context, repo *repository.Repository, c swarmcopy.SwarmDirectoryCopy, manifest state.Backup, key []byte,
+	progress func(ports.StoreProgress),
+) (state.Backup, error) {
+	writer, err := repo.Create(ctx, manifest.ID)
 	if err != nil {
 		return state.Backup{}, err
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, writer.Abort(context.WithoutCancel(ctx)))
-		}
-	}()
-	manifest.Stored = ahead(data)
+	if err = room.putObjects(ctx, writer, c, &manifest, key, nil, progress); err == nil {
+		err = writer.Commit(ctx, manifest)
+	}
+	if err != nil {
+		return state.Backup{}, abort(ctx, writer, err)
+	}
+	return manifest, nil
+}
+
+// putObjects uploads a backup's own archives together, and adds them and the data to its manifest.
+func (room *Effects) putObjects(
+	ctx context.Context, writer *repository.Writer, c swarmcopy.SwarmDirectoryCopy, manifest *state.Backup, key []byte,
+	data []ports.StoredData, progress func(ports.StoreProgress),
+) error {
+	manifest.Stored = nil
+	swarm, config, sources, containers, escrow := *manifest, *manifest, *manifest, *manifest, *manifest
+	failures := parallel.Do(
+		func() error { return putSwarm(ctx, writer, &swarm, c, progress) },
+		func() error {
+			return reach.PutFilesAsArchive(ctx, writer, &config, "config.tar", room.configFiles(key)...)
+		},
+		func() error { return room.putData(ctx, writer, &sources, data) },
+		func() error { return room.storeContainerDefinitions(ctx, writer, &containers) },
+		func() error { return room.putKey(ctx, writer, &escrow, key) },
+	)
+	manifest.Stored = slices.Concat(ahead(data), swarm.Stored, config.Stored, sources.Stored, containers.Stored, escrow.Stored)
+	manifest.Data, manifest.Containers, manifest.UploadedAt = sources.Data, containers.Containers, room.Reach.Now().UTC()
+	return cmp.Or(failures...)
+}
+
+func putSwarm(
+	ctx context.Context, writer *repository.Writer, manifest *state.Backup, c swarmcopy.SwarmDirectoryCopy,
+	progress func(ports.StoreProgress),
+) error {
 	file, err := os.Open(c.TarPath)
 	if err != nil {
-		return state.Backup{}, err
+		return err
 	}
 	defer file.Close()
 	stored, err := writer.Put(ctx, "swarm.tar", file, func(n int64) {
 		progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n, Total: c.TarBytes})
 	})
-	if err != nil {
-		return state.Backup{}, err
-	}
 	manifest.Stored = append(manifest.Stored, stored)
-	if err := reach.PutFilesAsArchive(ctx, writer, &manifest, "config.tar", room.configFiles(key)...); err != nil {
-		return state.Backup{}, err
-	}
-	if err := room.putData(ctx, writer, &manifest, data); err != nil {
-		return state.Backup{}, err
-	}
-	if err := room.storeContainerDefinitions(ctx, writer, &manifest); err != nil {
-		return state.Backup{}, err
-	}
-	if err := room.putKey(ctx, writer, &manifest, key); err != nil {
-		return state.Backup{}, err
-	}
-	manifest.UploadedAt = room.Reach.Now().UTC()
-	return manifest, writer.Commit(ctx, manifest)
+	return err
 }
 
 // configFiles are the configuration's files as a backup keeps them; key is the unlock key of its

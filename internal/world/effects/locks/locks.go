@@ -127,13 +127,16 @@ func (l *lockLabel) anyDeclared() {
 
 // Lock takes the repository's lock.
 func (locker *Locker) Lock(ctx context.Context, name, runDigest string, minNumber uint64) (ports.Lock, error) {
-	repo, err := locker.Reach.OpenRepository(ctx, name)
+	repo, err := locker.Reach.OpenRepositoryWithView(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	// The lock keeps its repository open; Find and Store open their own.
 	seen, alone := locker.holders.Get(name), locker.unlocked.Load()
-	held, err := repo.Lock().Acquire(ctx, lock.Options{Run: runDigest, MinNumber: minNumber, FindDead: true, Alone: alone, HasClusterLock: locker.hasClusterLock, Seen: seen})
+	held, err := repo.Lock().Acquire(ctx, lock.Options{
+		Run: runDigest, MinNumber: minNumber, FindDead: true, Alone: alone, HasClusterLock: locker.hasClusterLock, Seen: seen,
+		OnClaimed: func() { repo.RenewView(ctx) },
+	})
 	if err == nil {
 		return held, nil
 	}

@@ -245,11 +245,10 @@ type ConfigFile struct {
 
 // Options holds the connections, settings and callbacks that the effects need.
 type Options struct {
-	Pool          host.MachineProvider
-	Nodes         map[string]Node               // by the node's name
-	Repositories  map[string]repository.Options // by the repository's name
-	ManifestCache *repository.ManifestCache     // caches the manifests that the run has read; may be nil
-	Salvage       *repository.SalvageContext    // lets reads get past damage in a backup; may be nil
+	Pool         host.MachineProvider
+	Nodes        map[string]Node               // by the node's name
+	Repositories map[string]repository.Options // by the repository's name
+	Salvage      *repository.SalvageContext    // lets reads get past damage in a backup; may be nil
 	// DirectAccessByRepository is true for each repository, by name, that hosts access directly in all incremental backup
 	// blocks that use it.
 	DirectAccessByRepository map[string]bool

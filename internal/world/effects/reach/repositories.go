@@ -23,29 +23,22 @@ func (r *Reach) OpenRepository(ctx context.Context, name string) (*repository.Re
 // list of data and passwords are read only once.
 func (r *Reach) OpenRepositoryForRestore(ctx context.Context, name string) (*repository.Repository, error) {
 	return r.OpenRepositoryWith(ctx, name, func(o *repository.Options) {
-		o.Cache = &r.Cache
+		o.Cache, o.Reuse = &r.Cache, repository.ReuseAnswers
 		o.Salvage = r.Salvage
 	})
 }
 
-// OpenRepositoryForBackup opens a repository for storing a backup, with its options adjusted by set. It reuses the
-// manifests of earlier backups that the run has already read.
+// OpenRepositoryWithView opens a repository that reuses what the command has already listed and read.
+func (r *Reach) OpenRepositoryWithView(ctx context.Context, name string) (*repository.Repository, error) {
+	return r.OpenRepositoryForBackup(ctx, name, func(*repository.Options) {})
+}
+
+// OpenRepositoryForBackup is OpenRepositoryWithView, with the options adjusted by set.
 func (r *Reach) OpenRepositoryForBackup(
 	ctx context.Context, name string, set func(*repository.Options),
 ) (*repository.Repository, error) {
 	return r.OpenRepositoryWith(ctx, name, func(o *repository.Options) {
-		o.Manifests = r.ManifestCache
-		set(o)
-	})
-}
-
-// OpenRepositoryForPruning opens a repository for removing data that no manifest names, with its options adjusted by set.
-// It reads all manifests again, but decodes only those that have changed during the run.
-func (r *Reach) OpenRepositoryForPruning(
-	ctx context.Context, name string, set func(*repository.Options),
-) (*repository.Repository, error) {
-	return r.OpenRepositoryWith(ctx, name, func(o *repository.Options) {
-		o.Manifests, o.RereadsManifests = r.ManifestCache, true
+		o.Reuse = repository.ReuseAnswers
 		set(o)
 	})
 }

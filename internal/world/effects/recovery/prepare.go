@@ -201,7 +201,7 @@ func (room *Effects) Save(ctx context.Context, op ports.Operation, progress func
 	if err != nil {
 		return b, fmt.Errorf("%s: reading its swarm state: %w", op.Node, err)
 	}
-	b, err = room.Backups.Put(ctx, repo, copied, room.safetyManifest(op, report, key, verified), key, nil, progress)
+	b, err = room.Backups.Put(ctx, repo, copied, room.safetyManifest(op, report, key, verified), key, progress)
 	kept = err == nil && op.Backup == "" && room.keepSurvivor(op, private, copied)
 	return b, err
 }
