@@ -1,6 +1,7 @@
 package source
 
 import (
+	"errors"
 	"os"
 	"path"
 	"testing"
@@ -45,11 +46,7 @@ func TestLastChangesOfAnUndoOutlastTheirHelper(t *testing.T) {
 	write("access.log", "restored")
 	prepared, err := ask(helperRequest{PrepareCaught: undoID})
 	check(err)
-	copies := map[string]string{}
-	for _, e := range prepared.Caught[folder].Changes {
-		content, _ := os.ReadFile(path.Join(prepared.Dir, restic.ChangedFilesDir, e.Copy)) // A directory has no copy.
-		copies[e.Path] = string(content)
-	}
+	copies := copiesOf(prepared.Dir, prepared.Caught[folder])
 	if copies["access.log"] != "1\n2\n" || copies["new/page"] != "moved" {
 		t.Errorf("the copies are %q", copies)
 	}
@@ -59,4 +56,31 @@ func TestLastChangesOfAnUndoOutlastTheirHelper(t *testing.T) {
 	if _, err := ask(helperRequest{PrepareCaught: undoID}); err == nil {
 		t.Error("changes that are gone pass as none")
 	}
+}
+
+// The fixture is frozen. It has the format of commit 48d127926, with the changes of the test above.
+func TestCaughtChangesOfAnEarlierReleaseAreRead(t *testing.T) {
+	const undoID = "20260105T100302Z-b4b3c4"
+	dir, _, err := newLockedWorkDirectory(t.TempDir())
+	h := &helperServer{workDir: dir}
+	if err := errors.Join(err, os.CopyFS(path.Join(h.undoDir(undoID), "changes"), os.DirFS("testdata/undo-changes"))); err != nil {
+		t.Fatal(err)
+	}
+	caught, err := h.prepareCaughtChanges(undoID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if copies := copiesOf(dir, caught["volume-shop"]); copies["access.log"] != "1\n2\n" || copies["new/page"] != "moved" {
+		t.Errorf("the copies are %q", copies)
+	}
+}
+
+// copiesOf returns the content of each changed file, by path.
+func copiesOf(workDir string, caught changeCheckResult) map[string]string {
+	copies := map[string]string{}
+	for _, e := range caught.Changes {
+		content, _ := os.ReadFile(path.Join(workDir, restic.ChangedFilesDir, e.Copy)) // A directory has no copy.
+		copies[e.Path] = string(content)
+	}
+	return copies
 }
