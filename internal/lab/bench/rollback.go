@@ -4,21 +4,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/requeen/requeen/internal/lab/distance"
 	"github.com/requeen/requeen/internal/state"
 )
 
 const (
 	currentRestic = "github.com/restic/restic/cmd/restic@v0.18.1"
 	// restartMargin is how many seconds more than a restart a small rollback may cost.
-	restartMargin = 4
-	awaitStopped  = `; while [ -n "$(docker ps -q)" ]; do sleep 0.1; done`
+	restartMargin = 2
+	// rollbackRoundTrip is the distance of the host in the distant rollbacks.
+	rollbackRoundTrip = 100 * time.Millisecond
+	awaitStopped      = `; while [ -n "$(docker ps -q)" ]; do sleep 0.1; done`
 )
 
 // rollback is the server of the move, with the backup to which it returns.
@@ -44,18 +49,21 @@ func (s *server) measureRollback(ctx context.Context, r *report) error {
 	if m.sums, err = m.checksums(ctx); err != nil {
 		return err
 	}
-	ours, restarts := make([]float64, s.rounds()), make([]float64, s.rounds())
+	ours, distant, restarts := make([]float64, s.rounds()), make([]float64, s.rounds()), make([]float64, s.rounds())
 	for round := range ours {
 		if ours[round], err = m.byRollback(ctx); err != nil {
 			return err
 		}
-		restart, err := m.downtime(ctx, "restart", func() error {
+		if distant[round], err = m.byDistantRollback(ctx); err != nil {
+			return err
+		}
+		down, err := m.downtime(ctx, "restart", func() error {
 			return m.onHost(ctx, "echo "+movedServices+" | xargs -n 1 -P 2 docker service update -q --force --no-resolve-image")
 		})
 		if err != nil {
 			return err
 		}
-		restarts[round] = rounded(restart + restartMargin)
+		restarts[round] = rounded(down + restartMargin)
 	}
 	inPlace, err := m.byRestic(ctx, r)
 	if err != nil {
@@ -63,8 +71,10 @@ func (s *server) measureRollback(ctx context.Context, r *report) error {
 	}
 	bytes := s.amounts.rollback
 	what := "downtime in a rollback of " + gigabytes(bytes) + " and a database"
+	restart, likeRestart := fmt.Sprintf("a restart plus %d s", restartMargin), aimAt(bytes, smallApplication, Bound{Max: 1})
 	r.add(compared(what, "s", ours, "stop, restic in place, start", inPlace, aimAt(bytes, largeApplication, Bound{Max: 0.2})),
-		compared(what, "s", ours, fmt.Sprintf("a restart plus %d s", restartMargin), restarts, aimAt(bytes, smallApplication, Bound{Max: 1})),
+		compared(what, "s", ours, restart, restarts, likeRestart),
+		compared(fmt.Sprintf("%s, %d ms away", what, rollbackRoundTrip.Milliseconds()), "s", distant, restart, restarts, likeRestart),
 		compared("bytes fetched", "bytes", m.fetched, "the files that differ", m.differing, aimAt(bytes, largeApplication, Bound{Max: 1.5})),
 		compared("room needed on the host", "bytes", m.room, "the files that differ", m.differing, aimAt(bytes, largeApplication, Bound{Max: 1.5})))
 	return nil
@@ -101,12 +111,39 @@ func (m *rollback) downtime(ctx context.Context, name string, way func() error) 
 	return rounded(c.longestGap.Seconds()), err
 }
 
-// byRollback returns requeen's downtime, and records the bytes that it needs.
-func (m *rollback) byRollback(ctx context.Context) (float64, error) {
-	if err := errors.Join(m.onHost(ctx, "rm -rf /var/lib/docker/volumes/*/_data.requeen-*; touch /run/unchanged"), m.change(ctx, 1), m.onHost(ctx, inPostgres+" /sql checkpoint </dev/null")); err != nil {
+// prepare removes the data that earlier rollbacks have set aside, and makes the changes that the next one takes back.
+func (m *rollback) prepare(ctx context.Context) error {
+	defer syscall.Sync()
+	return errors.Join(m.onHost(ctx, "rm -rf /var/lib/docker/volumes/*/_data.requeen-*; touch /run/unchanged"),
+		m.change(ctx, 1), m.onHost(ctx, inPostgres+" /sql checkpoint </dev/null"))
+}
+
+func (m *rollback) rollBack(ctx context.Context, name string) error {
+	return m.timed(ctx, name, "apply", "-restore="+m.backup.ID, "-only=application.data,application.uploads",
+		"-auto-approve", "-approve=RQ135,RQ138,RQ176")
+}
+
+// byDistantRollback returns requeen's downtime when it reaches the host through a delayed link.
+func (m *rollback) byDistantRollback(ctx context.Context) (float64, error) {
+	var network distance.Network
+	defer func() { _ = network.Close() }()
+	network.SetRoundTrip(rollbackRoundTrip)
+	config, err := network.LinkHosts(m.lab.SSHConfig(), m.address("m1"))
+	file := filepath.Join(m.dir, "rollback_ssh_config")
+	if err := errors.Join(err, os.WriteFile(file, []byte(config), 0o600), m.prepare(ctx)); err != nil {
 		return 0, err
 	}
-	syscall.Sync()
+	nearEnv := m.env
+	defer func() { m.env = nearEnv }()
+	m.env = append(slices.Clone(nearEnv), "RQ_SSH_CONFIG="+file)
+	return m.downtime(ctx, "distant rollback", func() error { return m.rollBack(ctx, "distant rollback") })
+}
+
+// byRollback returns requeen's downtime, and records the bytes that it needs.
+func (m *rollback) byRollback(ctx context.Context) (float64, error) {
+	if err := m.prepare(ctx); err != nil {
+		return 0, err
+	}
 	received := "cat /sys/class/net/$(ip -o addr show to " + m.address("m1") + " | cut -d' ' -f2)/statistics/rx_bytes"
 	differing, errDiffering := m.sumOf(ctx, `cd /var/lib/docker/volumes && find `+movedServices+` -name pg_wal -prune -o -type f -newer /run/unchanged -printf '%s\n'`)
 	receivedBefore, errReceived := m.sumOf(ctx, received)
@@ -116,9 +153,7 @@ func (m *rollback) byRollback(ctx context.Context) (float64, error) {
 	}
 	var growth int64
 	down, err := m.downtime(ctx, "rollback", func() (err error) {
-		growth, err = peakGrowth(m.lab.Disk("m1"), func() error {
-			return m.timed(ctx, "rollback", "apply", "-restore="+m.backup.ID, "-only=application.data,application.uploads", "-auto-approve", "-approve=RQ135,RQ138,RQ176")
-		})
+		growth, err = peakGrowth(m.lab.Disk("m1"), func() error { return m.rollBack(ctx, "rollback") })
 		return err
 	})
 	receivedAfter, errReceived := m.sumOf(ctx, received)
