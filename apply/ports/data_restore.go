@@ -147,6 +147,10 @@ type DataRestorer interface {
 	// in. It changes nothing in the place. Data that it can't lay there now are checked as by ReadyData.
 	StageData(ctx context.Context, d DataRestore, progress func(StoreProgress)) error
 
+	// SwapStaged ends the restores that StageData has begun in this run, at once, and calls Replacing before. It has a result
+	// for each request. One that it has left out has neither a Place nor an error, and RestoreData continues it.
+	SwapStaged(ctx context.Context, list []DataRestore) ([]Swapped, error)
+
 	// UnpackTogether lays the data of empty places beside them. A source that it has left out has no Place.
 	// RestoreData restores such a source, and continues from any point at which this method or FillTogether failed.
 	UnpackTogether(ctx context.Context, list []DataRestore, progress func(StoreProgress)) ([]Unpacked, error)
@@ -261,3 +265,9 @@ func (e *TimelineError) Error() string { return e.Cause }
 
 // ErrNoServer reports that a container runs, and has not started its database.
 var ErrNoServer = errors.New("its server has not started")
+
+// Swapped is what SwapStaged returns for one source.
+type Swapped struct {
+	DataRestored
+	Err error
+}

@@ -33,8 +33,10 @@ func archiveData(ctx context.Context, t *dataTask) error {
 	if len(t.unread()) == 0 {
 		return nil
 	}
-	if err := t.stopServicesOrOmitSources(ctx); err != nil {
-		return err
+	if !t.areServicesStillStopped(ctx) {
+		if err := t.stopServicesOrOmitSources(ctx); err != nil {
+			return err
+		}
 	}
 	nodes := map[string][]document.DataSource{}
 	for _, s := range t.unread() {
@@ -242,6 +244,9 @@ func (r *reading) ended(ctx context.Context, s document.DataSource, stored ports
 // while: somebody may have scaled one up. What was read is kept, and no more said to be
 // of one moment.
 func (t *dataTask) tellDisturbed(ctx context.Context, nodes map[string][]document.DataSource) error {
+	if len(t.servicesToStopForUnreadSources()) > 1 && t.areServicesStillStopped(ctx) {
+		return nil
+	}
 	up := map[string]string{}
 	for _, name := range t.servicesToStopForUnreadSources() {
 		why, err := t.disturbed(ctx, name)

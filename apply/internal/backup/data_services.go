@@ -26,6 +26,12 @@ func (t *dataTask) servicesToStopForUnreadSources() []string {
 	})
 }
 
+// areServicesStillStopped reports whether the step has services to keep stopped, and all of them are seen to be.
+func (t *dataTask) areServicesStillStopped(ctx context.Context) bool {
+	names := t.servicesToStopForUnreadSources()
+	return len(names) > 0 && t.services.AreAllStopped(ctx, names)
+}
+
 // scaleDownError reports that some services could not be scaled to 0.
 type scaleDownError struct {
 	services []string

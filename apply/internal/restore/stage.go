@@ -23,6 +23,7 @@ import (
 // StageDataBeforeStoppingServices stages the data of a restore into a running swarm, before any service is stopped. It
 // skips recoveries, whose prepare step verifies the data if applications are still running.
 func (r *Runner) StageDataBeforeStoppingServices(ctx context.Context) error {
+	r.stagedStepIDs = map[int]bool{}
 	for _, s := range r.Plan.Steps {
 		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == document.RestoreVolume && r.Plan.Recovery == nil &&
 			r.Plan.Move == nil
@@ -87,6 +88,7 @@ func (t *task) stageOrVerifyData(ctx context.Context) error {
 		defer transfer.FinishAllPartsExcept()
 		return struct{}{}, t.runner.Recoverer.StageData(call, t.restoreRequest(), transfer.WrapProgress(report))
 	})
+	t.runner.stagedStepIDs[t.Step.ID] = err == nil && t.Step.DataRestore.Replace
 	return err
 }
 

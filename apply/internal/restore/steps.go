@@ -37,6 +37,8 @@ type Runner struct {
 	unpacking *backgroundUnpack
 	// batchResultsByStepID holds, by step ID, the data that was moved into place together with a whole batch of sources.
 	batchResultsByStepID map[int]ports.DataRestored
+	// stagedStepIDs marks the steps whose data this attempt has staged, and has yet to swap in.
+	stagedStepIDs map[int]bool
 	// batchTimelines holds the timelines that were started concurrently in that data, and nil for each failure.
 	batchTimelines map[restoredServerKey]*ports.StartedTimeline
 

@@ -59,6 +59,9 @@ func restoreVolumeDirectoryOrDump(ctx context.Context, t *task) (err error) {
 				return t.startDatabaseAndLoadDump(call, transfer.WrapProgress(reporter(what)))
 			}
 			t.startBackgroundUnpack(ctx)
+			if err := t.swapStagedData(call); err != nil || t.wasRestoredWithBatch() {
+				return t.runner.batchResultsByStepID[t.Step.ID], err
+			}
 			if err := t.moveBatchIntoPlace(call, reporter("the data")); err != nil || t.wasRestoredWithBatch() {
 				return t.runner.batchResultsByStepID[t.Step.ID], err
 			}

@@ -60,6 +60,7 @@ func (t *task) nextReplaysInBatch() (replays []pendingReplay) {
 		if !next.wasRestoredWithBatch() || !t.WillRun(s) || t.runner.isSkippedAfterFailure(s) {
 			continue
 		}
+		next.volumeResult = t.runner.batchResultsByStepID[s.ID]
 		servers := next.serversOnOldTimeline()
 		if at := slices.IndexFunc(servers, canStart); at >= 0 {
 			replay := next.pendingReplayOf(servers[at])

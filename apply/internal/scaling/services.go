@@ -133,6 +133,16 @@ func (t *Task) HasNoTasksLeft(ctx context.Context, name string) (bool, string, e
 	})
 }
 
+// AreAllStopped reports whether all of the services are seen to be scaled to 0 and without tasks.
+func (t *Task) AreAllStopped(ctx context.Context, names []string) bool {
+	ctx, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
+	defer cancel()
+	return !slices.ContainsFunc(names, func(name string) bool {
+		isStopped, _, err := t.services.Data.ServiceQuiesced(ctx, t.ServiceRequest(name))
+		return !isStopped || err != nil
+	})
+}
+
 // RunsTasksAgain reports whether a service runs its tasks again, with a description of its state.
 func (t *Task) RunsTasksAgain(ctx context.Context, name string) (bool, string, error) {
 	return t.QueryOnceAndRefreshManagers(ctx, func(ctx context.Context) (bool, string, error) {

@@ -59,7 +59,7 @@ func (t *Task) Poll(ctx context.Context, what string, check func(context.Context
 				what, words.Span(t.currentTimeout()))})
 		}
 		pause := t.Request.PollEvery
-		if t.Step.RestoresData() && now.Sub(began) < runstate.FastPollingPeriod {
+		if (t.Step.RestoresData() || t.Step.Kind == document.Quiesce) && now.Sub(began) < runstate.FastPollingPeriod {
 			pause /= 5
 		}
 		if err := t.Sleep(ctx, pause); err != nil {

@@ -182,3 +182,8 @@ func (p *Process) NodesAtOnce(bool) int { return p.w.NodesAtOnce }
 
 // IsOperator is ports.Operator's.
 func (p *Process) IsOperator(h state.Host) bool { return h.Name == p.w.Operator }
+
+// SwapStaged leaves every source to its own step.
+func (*Process) SwapStaged(_ context.Context, list []ports.DataRestore) ([]ports.Swapped, error) {
+	return make([]ports.Swapped, len(list)), nil
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
@@ -225,7 +226,7 @@ func (c *Client) MatchServiceHostnamesToData(ctx context.Context, names []string
 	if len(names) == 0 {
 		return nil
 	}
-	list, err := callWith(ctx, c, "list services", c.api.ServiceList, swarm.ServiceListOptions{})
+	list, err := c.sharedServiceList(ctx, "list services", swarm.ServiceListOptions{}, names...)
 	if err != nil {
 		return err
 	}
@@ -248,12 +249,17 @@ func (c *Client) MatchServiceHostnamesToData(ctx context.Context, names []string
 // than cluster volumes.
 func (c *Client) NodeAndNonClusterVolumes(ctx context.Context) (node state.SwarmNode, list []state.Volume, err error) {
 	err = c.do(ctx, "list volumes", func(ctx context.Context) error {
-		info, err := c.api.Info(ctx)
-		if err != nil {
-			return err
-		}
-		node = state.SwarmNode{ID: info.Swarm.NodeID, Hostname: info.Name}
-		found, err := c.api.VolumeList(ctx, volume.ListOptions{})
+		var found volume.ListResponse
+		err := keepalive.Pipeline(ctx,
+			func(ctx context.Context) error {
+				info, err := c.api.Info(ctx)
+				node = state.SwarmNode{ID: info.Swarm.NodeID, Hostname: info.Name}
+				return err
+			},
+			func(ctx context.Context) (err error) {
+				found, err = c.api.VolumeList(ctx, volume.ListOptions{})
+				return err
+			})
 		for _, v := range found.Volumes {
 			if v != nil && v.ClusterVolume == nil {
 				list = append(list, state.Volume{

@@ -81,7 +81,7 @@ func (c *Client) ReleaseService(ctx context.Context, name, scale string, home st
 // WithheldServices are the names of the services that wait for a restore of this ID,
 // sorted.
 func (c *Client) WithheldServices(ctx context.Context, id string) ([]string, error) {
-	list, err := callWith(ctx, c, "list services", c.api.ServiceList, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", state.ScaleWaitsLabel))})
+	list, err := c.sharedServiceList(ctx, "list services", swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", state.ScaleWaitsLabel))})
 	if err != nil {
 		return nil, err
 	}
@@ -159,19 +159,27 @@ func usersAmong(list []container.Summary, p Place, names map[string]string) (use
 	return users
 }
 
+// ContainerListing is an engine's list of all its containers.
+type ContainerListing struct{ list []container.Summary }
+
+// ListAllContainers lists the containers in any state.
+func (c *Client) ListAllContainers(ctx context.Context) (ContainerListing, error) {
+	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
+	return ContainerListing{list}, err
+}
+
 // UsersIn returns the containers in some control groups, and the groups that are of no container that is up. A task
 // counts in any state: one that crashes at every start has processes before and after the engine calls it running.
-func (c *Client) UsersIn(ctx context.Context, cgroups []string) (users []User, others []string, _ error) {
-	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
+func (l ContainerListing) UsersIn(cgroups []string) (users []User, others []string) {
 	for _, cgroup := range cgroups {
-		s := lists.FindPointer(list, func(s *container.Summary) bool { return strings.Contains(cgroup, s.ID) })
+		s := lists.FindPointer(l.list, func(s *container.Summary) bool { return strings.Contains(cgroup, s.ID) })
 		if isEndedContainer := s != nil && s.State == container.StateExited && s.Labels[labelServiceName] == ""; s == nil || isEndedContainer {
 			others = append(others, cgroup)
 		} else if !isHolderContainer(*s) {
 			users = append(users, User{Name: nameOf(*s), Service: s.Labels[labelServiceName]})
 		}
 	}
-	return users, others, err
+	return users, others
 }
 
 // Writer is a container that may write to a place.

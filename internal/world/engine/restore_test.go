@@ -59,7 +59,8 @@ func TestATaskThatStartsOrEndsIsNoStrangeProcess(t *testing.T) {
 		{"Id": "c1", "Names": ["/db.1.x"], "State": "created", "Labels": {"com.docker.swarm.service.name": "db"}},
 		{"Id": "c2", "Names": ["/db.1.y"], "State": "exited", "Labels": {"com.docker.swarm.service.name": "db"}},
 		{"Id": "c3", "Names": ["/job"], "State": "exited"}]`}})
-	users, others, err := r.client().UsersIn(t.Context(), []string{"docker-c1.scope", "docker-c2.scope", "docker-c3.scope", "cron.service"})
+	listing, err := r.client().ListAllContainers(t.Context())
+	users, others := listing.UsersIn([]string{"docker-c1.scope", "docker-c2.scope", "docker-c3.scope", "cron.service"})
 	if diff := cmp.Diff([]User{{Name: "db.1.x", Service: "db"}, {Name: "db.1.y", Service: "db"}}, users); diff != "" || err != nil {
 		t.Errorf("%v (-want +got):\n%s", err, diff)
 	}

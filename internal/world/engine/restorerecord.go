@@ -18,7 +18,7 @@ const recordRestore = "record a restore of data"
 // the scale that each of the services is to have when it is over. It may come in the place of former
 // restores, whose records have the scale of services that wait already.
 func (c *Client) RecordRestore(ctx context.Context, r state.RestoreRecord, services []string, inPlaceOf ...string) (state.RestoreRecord, error) {
-	list, err := callWith(ctx, c, recordRestore, c.api.ServiceList, swarm.ServiceListOptions{})
+	list, err := c.sharedServiceList(ctx, recordRestore, swarm.ServiceListOptions{})
 	if err != nil {
 		return r, err
 	}
@@ -101,6 +101,9 @@ func (c *Client) RestoreRecords(ctx context.Context) ([]state.RestoreRecord, err
 
 // ForgetRestores removes the records of restores that are over.
 func (c *Client) ForgetRestores(ctx context.Context, ids ...string) error {
+	if len(ids) == 0 {
+		return nil
+	}
 	return c.changeRestores(ctx, func(labels map[string]string) {
 		for _, id := range ids {
 			delete(labels, state.RestoreLabel+id)
@@ -143,7 +146,7 @@ func recordOf(labels map[string]string, id string) *state.RestoreRecord {
 // them sources and containers that are back. rollback is what is left of one; it may be nil. It returns the scales of
 // those services that wait.
 func (c *Client) LeaveRestore(ctx context.Context, id string, services, sources []string, rollback *state.RollbackRecord) (scales map[string]string, err error) {
-	list, err := callWith(ctx, c, recordRestore, c.api.ServiceList, swarm.ServiceListOptions{})
+	list, err := c.sharedServiceList(ctx, recordRestore, swarm.ServiceListOptions{})
 	if err != nil {
 		return nil, err
 	}

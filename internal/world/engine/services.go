@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
@@ -65,11 +64,10 @@ func (c *Client) service(ctx context.Context, what, name string) (swarm.Service,
 // wholeService reads one service to change it. An engine's filter takes the beginning of a
 // name for the name: another service that fits by accident must not be updated.
 func (c *Client) wholeService(ctx context.Context, what, name string) (whole[swarm.Service], error) {
-	filter, err := filters.ToJSON(filters.NewArgs(filters.Arg("name", name)))
-	if err != nil {
-		return whole[swarm.Service]{}, &Error{Call: what, Cause: err}
+	if s, isKnown := sharedReadsOf(ctx).service(name); isKnown {
+		return s, nil
 	}
-	list, err := read[[]whole[swarm.Service]](ctx, c, what, "/services", url.Values{"filters": {filter}, "status": {"true"}})
+	list, err := c.readServices(ctx, what, sharedReadsOf(ctx), name)
 	if err != nil {
 		return whole[swarm.Service]{}, err
 	}

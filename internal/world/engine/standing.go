@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
@@ -29,11 +30,18 @@ type Standing struct {
 // where the node's ID is among own: those on which it could write to what is to be read.
 func (c *Client) ServiceScale(ctx context.Context, name string, own ...string) (Standing, error) {
 	const what = "inspect the scale of a service"
-	found, err := c.service(ctx, what, name)
-	if err != nil {
-		return Standing{}, err
-	}
-	tasks, err := c.tasks(ctx, what, filters.Arg("service", found.ID))
+	var (
+		found swarm.Service
+		tasks []swarm.Task
+		nodes []state.SwarmNode
+	)
+	err := keepalive.Pipeline(ctx,
+		func(ctx context.Context) (err error) { found, err = c.service(ctx, what, name); return err },
+		func(ctx context.Context) (err error) {
+			tasks, err = c.tasks(ctx, what, filters.Arg("service", name))
+			return err
+		},
+		func(ctx context.Context) (err error) { nodes, err = c.Nodes(ctx); return err })
 	if err != nil {
 		return Standing{}, err
 	}
@@ -42,10 +50,6 @@ func (c *Client) ServiceScale(ctx context.Context, name string, own ...string) (
 	tasks = slices.DeleteFunc(tasks, func(t swarm.Task) bool { return over[t.Status.State] || neverBegins(t) })
 	if len(tasks) == 0 {
 		return out, nil
-	}
-	nodes, err := c.Nodes(ctx)
-	if err != nil {
-		return Standing{}, err
 	}
 	seen.Nodes = nodes
 	for _, t := range tasks {

@@ -69,6 +69,7 @@ func (c *Client) ask(ctx context.Context, method, path string, query url.Values,
 }
 
 func (c *Client) askWith(ctx context.Context, header http.Header, method, path string, query url.Values, body []byte) ([]byte, error) {
+	sharedReadsOf(ctx).forgetUpdated(path)
 	at := url.URL{Scheme: "http", Host: client.DummyHost, Path: "/v" + c.newest + path, RawQuery: query.Encode()}
 	req, err := http.NewRequestWithContext(ctx, method, at.String(), bytes.NewReader(body))
 	if err != nil {

@@ -132,6 +132,7 @@ type DataReader interface {
 // DataWriter replaces the applications' data.
 type DataWriter interface {
 	ReadyData(ctx context.Context, r DataRestore) error
+	SwapStaged(ctx context.Context, all []DataRestore, unused func(context.Context) error) (asides [][]string, _ error)
 	RestoreData(
 		ctx context.Context, r DataRestore, open func(context.Context) (io.ReadCloser, error),
 	) (DataRestored, error)

@@ -200,25 +200,38 @@ func newAttempt() string {
 }
 
 // finishData puts what is unpacked into the place, once it is said to be unused.
-func (h *Host) finishData(ctx context.Context, r DataRestore, attempt, fill string) (state string, asides []string, err error) {
+func (h *Host) finishData(ctx context.Context, r DataRestore, attempt, fill string) (state string, asides []string, _ error) {
+	out, err := h.runOnceUnused(ctx, h.restoreCommand(r, "finish", attempt, fill), r.Unused)
+	if err != nil {
+		return "", nil, err
+	}
+	state, asides = parseRestored(out)
+	return state, asides, nil
+}
+
+// runOnceUnused runs a command that may ask whether its places are unused, and answers with the result of unused. It returns
+// the command's output, also after an error.
+func (h *Host) runOnceUnused(ctx context.Context, c ssh.Command, unused func(context.Context) error) (_ string, err error) {
 	inside, lost := context.WithCancel(ctx)
 	defer lost()
 	answer, answers := io.Pipe()
 	defer answers.Close()
+	var out bytes.Buffer
 	asked := newWord("requeen-unused")
+	c.Stdin, c.Stdout = answer, io.MultiWriter(&out, asked)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		state, asides, err = h.dataCommandTo(ctx, r, answer, asked, "finish", attempt, fill)
+		err = h.refused(h.Run(ctx, c))
 		lost()
 		_ = answer.Close() // nobody reads it any more
 	}()
 	select {
 	case <-ended: // nothing was to be moved
-		return state, asides, err
+		return out.String(), err
 	case <-asked.heard:
 	}
-	used := r.Unused(inside)
+	used := unused(inside)
 	over := inside.Err() != nil // the command is, which says why
 	if used == nil {
 		_, _ = io.WriteString(answers, "unused\n")
@@ -226,9 +239,9 @@ func (h *Host) finishData(ctx context.Context, r DataRestore, attempt, fill stri
 	_ = answers.Close()
 	<-ended
 	if used != nil && !over {
-		return "", nil, used
+		return "", used
 	}
-	return state, asides, err
+	return out.String(), err
 }
 
 // CompressedArchive is an archive that may be stored in zstd's frames.
@@ -341,18 +354,13 @@ func (h *Host) RemoveMountedAside(ctx context.Context, g Guard, restore, dir str
 	}))
 }
 
-func (h *Host) dataCommand(ctx context.Context, r DataRestore, stdin io.Reader, act string, more ...string) (state string, asides []string, err error) {
-	return h.dataCommandTo(ctx, r, stdin, io.Discard, act, more...)
-}
-
 // worthALogin is the size from which an archive counts as bulk.
 const worthALogin = 8 << 20
 
-// dataCommandTo also gives what the command prints to another writer, as it comes.
-func (h *Host) dataCommandTo(ctx context.Context, r DataRestore, stdin io.Reader, also io.Writer, act string, more ...string) (state string, asides []string, err error) {
+func (h *Host) dataCommand(ctx context.Context, r DataRestore, stdin io.Reader, act string, more ...string) (state string, asides []string, err error) {
 	var out bytes.Buffer
 	c := h.restoreCommand(r, act, more...)
-	c.Stdin, c.Stdout = stdin, io.MultiWriter(&out, also)
+	c.Stdin, c.Stdout = stdin, &out
 	c.IsBulk = strings.HasPrefix(act, "unpack") && r.Bytes >= worthALogin
 	if err := h.Run(ctx, c); err != nil {
 		return "", nil, h.refused(err)

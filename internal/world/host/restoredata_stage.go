@@ -41,13 +41,16 @@ func (h *Host) stageSnapshotFileByFile(ctx context.Context, r DataRestore, attem
 		return err
 	}
 	tree := r.Snapshot.Tree
-	q := staging.Request{
-		Folder: r.Snapshot.TopLevelDataFolder, Version: r.Snapshot.ID + "/" + r.Snapshot.TopLevelDataFolder,
-		Copies: tree.ForbidsHardLinks, IsLast: !r.OnlyStage,
-	}
 	command := h.restoreCommand(r, "build", attempt, helper, boolDigit(!tree.ForbidsHardLinks), boolDigit(r.OnlyStage))
-	_, err = h.runStagingBuild(ctx, command, q, tree)
+	_, err = h.runStagingBuild(ctx, command, r.stagingRequest(), tree)
 	return err
+}
+
+func (r DataRestore) stagingRequest() staging.Request {
+	return staging.Request{
+		Folder: r.Snapshot.TopLevelDataFolder, Version: r.Snapshot.ID + "/" + r.Snapshot.TopLevelDataFolder,
+		Copies: r.Snapshot.Tree.ForbidsHardLinks, IsLast: !r.OnlyStage,
+	}
 }
 
 // runStagingBuild runs the command c, which starts the helper process, and has the helper build tree as q requests. The

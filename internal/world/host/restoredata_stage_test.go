@@ -114,11 +114,16 @@ func (s *stageHost) swaps(aside ...string) {
 	s.t.Helper()
 	done, err := s.restore(nil)
 	s.must(err)
+	s.isSwapped(done.Asides, aside...)
+}
+
+func (s *stageHost) isSwapped(setAsides []string, aside ...string) {
+	s.t.Helper()
 	if got, want := s.describe(s.r.Place, true), s.describe(s.path("from"), true); !slices.Equal(got, want) {
 		s.t.Errorf("the place has\n%s\nand the backup\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 	var got []string
-	for _, top := range done.Asides {
+	for _, top := range setAsides {
 		s.must(filepath.Walk(top, func(name string, info fs.FileInfo, err error) error {
 			if err == nil && info.Mode().IsRegular() {
 				got = append(got, strings.TrimPrefix(name, top+"/"))
@@ -247,6 +252,48 @@ func TestAWriteAfterARefusedSwapIsCaught(t *testing.T) {
 	}
 	s.overwrite("a/b/late")
 	s.r.Unused = unused
+	s.swaps("a/b/late", "app.db")
+}
+
+func TestStagedPlacesAreSwappedAfterOneQuestion(t *testing.T) {
+	s := newStageHost(t)
+	first, second := s.r, s.r
+	second.ID, second.Place = "r1.volume.second", s.path("docker/volumes/second/_data")
+	write(t, second.Place+"/old", "old", 0o600)
+	all := []DataRestore{first, second}
+	stageAll := func() {
+		for _, s.r = range all {
+			s.must(s.stage(nil))
+		}
+	}
+	stageAll()
+	before := s.describe(first.Place, false)
+	asides, err := s.host.SwapStaged(t.Context(), all, func(context.Context) error { return errLine })
+	if after := s.describe(first.Place, false); !errors.Is(err, errLine) || len(asides) > 0 || !slices.Equal(before, after) {
+		t.Fatalf("a refused swap returns %q and %v, and leaves %q", asides, err, after)
+	}
+
+	stageAll()
+	write(t, first.Place+"/later", "later", 0o600)
+	questions := 0
+	asides, err = s.host.SwapStaged(t.Context(), all, func(context.Context) error { questions++; return nil })
+	if err != nil || len(asides) != 2 || questions != 1 {
+		t.Fatalf("the swap returns %q and %v after %d questions", asides, err, questions)
+	}
+	s.r = first
+	s.isSwapped(asides[0], "app.db", "later")
+	s.r = second
+	s.isSwapped(asides[1], "old")
+}
+
+func TestAStageThatNeedsAFetchIsLeftToItsOwnRestore(t *testing.T) {
+	s := newStageHost(t)
+	s.must(s.stage(nil))
+	s.overwrite("a/b/late")
+	asides, err := s.host.SwapStaged(t.Context(), []DataRestore{s.r}, func(context.Context) error { return nil })
+	if err == nil || len(asides) > 0 {
+		t.Fatalf("a tree that shares a changed file is swapped in: %q, %v", asides, err)
+	}
 	s.swaps("a/b/late", "app.db")
 }
 

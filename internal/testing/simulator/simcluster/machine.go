@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/docker/docker/api/types/volume"
@@ -115,6 +116,8 @@ type login struct {
 	process           *Process
 	target            ssh.Target
 	engineConnections keepalive.Pool
+	// stagedData has the directory that each restore has staged, by its ID.
+	stagedData sync.Map
 	// laidOut is what the helper has prepared for restic. The cluster's lock guards it.
 	laidOut map[string]simrestic.File
 }

@@ -2,6 +2,7 @@ package simcluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -118,6 +119,9 @@ func (l *login) RestoreData(ctx context.Context, r host.DataRestore, open func(c
 			m.staged[r.ID] = dir
 		}
 	})
+	if err == nil && r.OnlyStage {
+		l.stagedData.Store(r.ID, dir)
+	}
 	if err != nil || r.OnlyStage {
 		return done, err
 	}
@@ -130,6 +134,36 @@ func (l *login) RestoreData(ctx context.Context, r host.DataRestore, open func(c
 		done.Asides = m.asidesOf(r.ID)
 	})
 	return done, err
+}
+
+// SwapStaged makes the calls of RestoreData, so that a script's fault has the same meaning for both.
+func (l *login) SwapStaged(ctx context.Context, all []host.DataRestore, unused func(context.Context) error) (asides [][]string, _ error) {
+	for _, r := range all {
+		isStaged := false
+		err := l.change(ctx, "RestoreData begin", r.MachineID, r.Guard().Token, func(m *machine) {
+			isStaged = m.restoreRecord(r.ID) != nil && !m.isRestored(r.ID)
+		})
+		if err != nil || !isStaged {
+			return nil, cmp.Or(err, host.ErrGuard)
+		}
+	}
+	if err := unused(ctx); err != nil {
+		return nil, err
+	}
+	for _, r := range all {
+		dir, _ := l.stagedData.Load(r.ID)
+		var own []string
+		err := l.change(ctx, "RestoreData finish", r.MachineID, r.Guard().Token, func(m *machine) {
+			m.replace(r, dir.(*inode), false)
+			delete(m.staged, r.ID)
+			own = m.asidesOf(r.ID)
+		})
+		if err != nil {
+			return asides, err
+		}
+		asides = append(asides, own)
+	}
+	return asides, nil
 }
 
 type archiveOpener = func(context.Context) (io.ReadCloser, error)

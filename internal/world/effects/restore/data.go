@@ -38,6 +38,10 @@ type Effects struct {
 	withoutCopies sync.Map
 	// salvaged has a salvagedSource for each damaged source, by repository, backup and source.
 	salvaged sync.Map
+	// staged has a stagedSource for each source that awaits SwapStaged, by stagedKey.
+	staged sync.Map
+	// mountSources has the sources of the mounts that containers were last seen to have, by node.
+	mountSources sync.Map
 }
 
 // openSource opens the repository of a restore, and finds the source in its backup.
@@ -128,6 +132,9 @@ func (e *Effects) RestoreData(ctx context.Context, d ports.DataRestore, progress
 		out = ports.DataRestored{Place: place.Path, Before: done.Before, Kept: done.Kept, Asides: done.Asides, Files: held.Files, Bytes: held.Bytes}
 		if err != nil || done.Kept {
 			return err
+		}
+		if d.OnlyStage && !done.Before {
+			e.rememberStaged(stagedSource{request: d, held: held, place: place, onHost: r})
 		}
 		return e.setLogsAside(ctx, d, held)
 	})

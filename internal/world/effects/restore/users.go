@@ -49,12 +49,26 @@ func (e *Effects) findContainersAndProcessesUsing(
 		wg.Go(func() {
 			var hasProcess bool
 			mounting, hasProcess, mountErr = findUsersByMount(ctx, h, c, machineID, paths)
-			if hasProcess { // look again, because the process may belong to a container that has just exited
+			if hasProcess { // look again, because the process may belong to a container that has just exited or started
 				mounting, _, mountErr = findUsersByMount(ctx, h, c, machineID, paths)
 			}
 		})
+		// The containers probably have the same mounts as at the last check, so those are resolved while they are listed.
+		last, _ := e.mountSources.Load(node)
+		expected, _ := last.([]string)
+		expectedNames := sync.OnceValues(func() (map[string]map[string]string, error) {
+			if len(expected) == 0 {
+				return nil, nil
+			}
+			return h.BesideEach(ctx, machineID, paths, expected)
+		})
+		wg.Go(func() { _, _ = expectedNames() })
 		resolveNames := func(ctx context.Context, paths, dirs []string) (map[string]map[string]string, error) {
-			names, err := h.BesideEach(ctx, machineID, paths, dirs)
+			e.mountSources.Store(node, dirs)
+			names, err := expectedNames()
+			if len(lists.AppendIfAbsent(slices.Clone(expected), dirs...)) > len(expected) {
+				names, err = h.BesideEach(ctx, machineID, paths, dirs)
+			}
 			if areInner {
 				ignoreEnclosingMounts(names)
 			}
@@ -75,7 +89,17 @@ func (e *Effects) findContainersAndProcessesUsing(
 func findUsersByMount(
 	ctx context.Context, h host.Machine, c *engine.Client, machineID string, places []string,
 ) (users [][]engine.User, hasProcess bool, _ error) {
+	var containers engine.ContainerListing
+	listed := make(chan error, 1)
+	go func() {
+		var err error
+		containers, err = c.ListAllContainers(ctx)
+		listed <- err
+	}()
 	mounters, err := h.FindMountingProcesses(ctx, machineID, places)
+	if err := cmp.Or(err, <-listed); err != nil {
+		return nil, false, err
+	}
 	users = make([][]engine.User, len(mounters))
 	for i, processes := range mounters {
 		if len(processes) == 0 {
@@ -83,9 +107,7 @@ func findUsersByMount(
 		}
 		var others []string
 		cgroups := lists.Map(processes, func(p host.MountingProcess) string { return p.CgroupFileContent })
-		if users[i], others, err = c.UsersIn(ctx, cgroups); err != nil {
-			return nil, false, err
-		}
+		users[i], others = containers.UsersIn(cgroups)
 		for _, p := range processes {
 			if slices.Contains(others, p.CgroupFileContent) {
 				users[i] = append(users[i], engine.User{Name: fmt.Sprintf("process %s (%s)", p.PID, p.Command)})
@@ -93,17 +115,30 @@ func findUsersByMount(
 			}
 		}
 	}
-	return users, hasProcess, err
+	return users, hasProcess, nil
 }
 
 // checkTargetUnused returns a *ports.DataUsedError if a container or a process uses the restore's target directory or
 // volume.
 func (e *Effects) checkTargetUnused(ctx context.Context, d ports.DataRestore, place reach.DataLocation) error {
-	places := []engine.Place{{Volume: d.Volume, Path: place.Path}}
-	if place.IsBindVolume { // containers may also mount the bound directory by its path
-		places = append(places, engine.Place{Path: place.Path})
+	return e.checkTargetsUnused(ctx, []stagedSource{{request: d, place: place}})
+}
+
+// isInner reports whether a restore's target lies in a directory whose users keep running.
+func isInner(d ports.DataRestore) bool { return d.Inside != nil || d.IsNested }
+
+// checkTargetsUnused is checkTargetUnused for several sources of one node, which are all inner or not. Its error names the
+// first source.
+func (e *Effects) checkTargetsUnused(ctx context.Context, sources []stagedSource) error {
+	var places []engine.Place
+	for _, s := range sources {
+		places = append(places, engine.Place{Volume: s.request.Volume, Path: s.place.Path})
+		if s.place.IsBindVolume { // containers may also mount the bound directory by its path
+			places = append(places, engine.Place{Path: s.place.Path})
+		}
 	}
-	users, err := e.findContainersAndProcessesUsing(ctx, d.Node, d.Host.MachineID, places, d.Inside != nil || d.IsNested)
+	d := sources[0].request
+	users, err := e.findContainersAndProcessesUsing(ctx, d.Node, d.Host.MachineID, places, isInner(d))
 	if err != nil {
 		return err
 	}

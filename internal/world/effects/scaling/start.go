@@ -6,18 +6,21 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // maxConcurrentScaleUpdates is the number of services that are scaled concurrently. Each takes several updates of the
-// swarm.
-const maxConcurrentScaleUpdates = 4
+// swarm, and the next service stays down meanwhile.
+const maxConcurrentScaleUpdates = 16
 
 // ReleaseEarly scales d.Services back up before their restore has ended, while its other services keep waiting. It also
 // removes the given sources from the swarm's record of the restore.
@@ -36,11 +39,18 @@ func (scaler *Scaler) ReleaseEarly(ctx context.Context, d ports.DataRestore, sou
 // services back up. The record changes first, because a service that runs while it is in the record counts as started
 // by somebody else. If the run is interrupted in between, the services' own labels still mark them as waiting.
 func scaleUpBeforeRestoreEnds(ctx context.Context, c *engine.Client, d ports.DataRestore, services, sources []string) error {
+	ctx, err := c.ReadAhead(ctx)
+	if err != nil {
+		return err
+	}
 	scales, err := c.LeaveRestore(ctx, d.RestoreID, services, sources, d.Record.Rollback)
 	if err != nil {
 		return err
 	}
 	waiting := slices.DeleteFunc(slices.Clone(services), func(name string) bool { return scales[name] == "" })
+	if err := c.MatchServiceHostnamesToData(ctx, waiting); err != nil {
+		return err
+	}
 	return scaleUpAfterRestore(ctx, c, d, waiting, scales)
 }
 
@@ -51,14 +61,10 @@ func ForEachExistingService[T string | state.MovedService](services []T, f func(
 	return cmp.Or(slices.DeleteFunc(parallel.Map(services, maxConcurrentScaleUpdates, f), isNoSuchService)...)
 }
 
-// scaleUpAfterRestore scales services back up after a restore. Each gets the hostname that its data needs, and starts
-// on the node that holds its data.
+// scaleUpAfterRestore scales services back up after a restore. Each starts on the node that holds its data.
 func scaleUpAfterRestore(
 	ctx context.Context, c *engine.Client, d ports.DataRestore, services []string, scales map[string]string,
 ) error {
-	if err := c.MatchServiceHostnamesToData(ctx, services); err != nil {
-		return err
-	}
 	restores := append(slices.Clone(d.InPlaceOf), d.RestoreID)
 	return ForEachExistingService(services, func(name string) error {
 		if err := c.StartReplicasOnDataNodes(ctx, name, scales[name], d.SlotHomes[name], restores...); err != nil {
@@ -75,15 +81,18 @@ func (scaler *Scaler) Release(ctx context.Context, d ports.DataRestore) error {
 		if d.Dump != nil {
 			return scaleUpBeforeRestoreEnds(ctx, c, d, []string{d.Dump.Service}, nil)
 		}
-		if err := c.RestoreEnding(ctx, d.RestoreID); err != nil {
-			return err
-		}
-		names, err := c.WithheldServices(ctx, d.RestoreID)
+		ahead, err := c.ReadAhead(ctx)
 		if err != nil {
 			return err
 		}
-		records, err := c.RestoreRecords(ctx)
-		if err != nil {
+		var records []state.RestoreRecord
+		var endingErr, recordsErr error
+		var beside sync.WaitGroup
+		beside.Go(func() { endingErr = c.RestoreEnding(ctx, d.RestoreID) })
+		beside.Go(func() { records, recordsErr = c.RestoreRecords(ctx) })
+		names, err := prepareWaitingServices(ahead, c, d)
+		beside.Wait()
+		if err := cmp.Or(endingErr, recordsErr, err); err != nil {
 			return err
 		}
 		scales := map[string]string{}
@@ -92,25 +101,35 @@ func (scaler *Scaler) Release(ctx context.Context, d ports.DataRestore) error {
 				scales = r.Services
 			}
 		}
-		endedRestores := append(slices.Clone(d.InPlaceOf), d.RestoreID)
-		names = append(names, d.Services...)
-		slices.Sort(names)
-		if err := scaleUpAfterRestore(ctx, c, d, slices.Compact(names), scales); err != nil {
+		if err := scaleUpAfterRestore(ahead, c, d, names, scales); err != nil {
 			return err
 		}
-		return c.ForgetRestores(ctx, endedRestores...)
+		return c.ForgetRestores(ctx, append(slices.Clone(d.InPlaceOf), d.RestoreID)...)
 	})
+}
+
+// prepareWaitingServices gives the services that wait for a restore the hostnames that their data needs. It returns their names.
+func prepareWaitingServices(ctx context.Context, c *engine.Client, d ports.DataRestore) ([]string, error) {
+	names, err := c.WithheldServices(ctx, d.RestoreID)
+	if err != nil {
+		return nil, err
+	}
+	names = lists.SortedUnique(append(names, d.Services...))
+	return names, c.MatchServiceHostnamesToData(ctx, names)
 }
 
 // Released reports whether a restore has ended: no service waits for it, and the swarm has no record of it. The string
 // describes the current state for the progress display.
 func (scaler *Scaler) Released(ctx context.Context, d ports.DataRestore) (all bool, seen string, err error) {
 	err = scaler.Reach.Ask(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
-		names, err := c.WithheldServices(ctx, d.RestoreID)
+		var names []string
+		var records []state.RestoreRecord
+		err := keepalive.Pipeline(ctx,
+			func(ctx context.Context) (err error) { names, err = c.WithheldServices(ctx, d.RestoreID); return err },
+			func(ctx context.Context) (err error) { records, err = c.RestoreRecords(ctx); return err })
 		if err != nil {
 			return err
 		}
-		records, err := c.RestoreRecords(ctx)
 		recorded := slices.ContainsFunc(records, func(r state.RestoreRecord) bool { return r.ID == d.RestoreID })
 		switch {
 		case len(names) > 0:
@@ -130,6 +149,10 @@ func (scaler *Scaler) Released(ctx context.Context, d ports.DataRestore) (all bo
 // which its data was written, if the data depends on that.
 func (scaler *Scaler) ResumeService(ctx context.Context, s ports.Shape) error {
 	return reach.NoService(s, scaler.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error {
+		ctx, err := c.ReadAhead(ctx, s.Service)
+		if err != nil {
+			return err
+		}
 		search := c.Hostnames.Search
 		c.Hostnames.Search = func(ctx context.Context, mounts []engine.WritableMount) ([]engine.ErlangDataDirectory, error) {
 			if !slices.ContainsFunc(mounts, reach.DependsOnHostname) { // searching would lengthen every backup's downtime

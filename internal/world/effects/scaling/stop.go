@@ -18,6 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/internal/world/source"
 )
 
@@ -207,7 +208,9 @@ func saveDatabasesAndStop(ctx context.Context, s ports.Stop, servers []*source.I
 // of the service.
 func (scaler *Scaler) QuiesceService(ctx context.Context, s ports.Shape) (scale string, err error) {
 	err = scaler.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) (err error) {
-		scale, err = c.QuiesceService(ctx, s.Service, s.Scale)
+		if ctx, err = c.ReadAhead(ctx, s.Service); err == nil {
+			scale, err = c.QuiesceService(ctx, s.Service, s.Scale)
+		}
 		return err
 	})
 	return scale, reach.NoService(s, err)
@@ -256,6 +259,10 @@ func (scaler *Scaler) observeServiceScale(ctx context.Context, s ports.Shape) (v
 // are skipped.
 func (scaler *Scaler) Withhold(ctx context.Context, d ports.DataRestore) error {
 	return scaler.Reach.Change(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
+		ctx, err := c.ReadAhead(ctx)
+		if err != nil {
+			return err
+		}
 		record, err := c.RecordRestore(ctx, d.Record, d.Services, d.InPlaceOf...)
 		if err != nil {
 			return err
@@ -281,13 +288,19 @@ func (scaler *Scaler) Withhold(ctx context.Context, d ports.DataRestore) error {
 // data is replaced.
 func (scaler *Scaler) Withheld(ctx context.Context, d ports.DataRestore) (all bool, seen string, err error) {
 	err = scaler.Reach.Ask(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
-		all, seen = true, d.Routine.Mark("no task is left")
-		for _, name := range d.Services {
+		standings, err := keepalive.Map(ctx, d.Services, func(ctx context.Context, name string) (engine.Standing, error) {
 			v, err := c.ServiceScale(ctx, name)
-			switch {
-			case errors.Is(err, engine.ErrNoSuchService):
-			case err != nil:
-				return err
+			if errors.Is(err, engine.ErrNoSuchService) {
+				return v, nil
+			}
+			return v, err
+		})
+		if err != nil {
+			return err
+		}
+		all, seen = true, d.Routine.Mark("no task is left")
+		for i, name := range d.Services {
+			switch v := standings[i]; {
 			case v.Alive > 0:
 				all, seen = false, fmt.Sprintf("tasks of %s that have not ended: %d", name, v.Alive)
 			case all && len(v.Gone) > 0:

@@ -125,6 +125,10 @@ func (s MoveOperations) StopWorkloads(
 	}
 	halt := func(ctx context.Context, some ports.Workloads) error {
 		err := s.callManager(ctx, func(ctx context.Context, c *engine.Client) error {
+			ctx, err := c.ReadAhead(ctx, some.Services...)
+			if err != nil {
+				return err
+			}
 			return scaling.ScaleToZeroAndMarkWaiting(ctx, c, some.Services, "move "+m.ID, scales)
 		})
 		if err != nil {
@@ -207,6 +211,10 @@ func (s MoveOperations) SetServiceHostnames(ctx context.Context, m *state.Move, 
 // services that run.
 func (s MoveOperations) StartServices(ctx context.Context, m *state.Move, homes map[string]string) error {
 	return s.forEachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
+		ctx, err := c.ReadAhead(ctx, o.Name)
+		if err != nil {
+			return err
+		}
 		return c.ReleaseService(ctx, o.Name, o.Scale, state.Home(homes[o.Home]))
 	})
 }

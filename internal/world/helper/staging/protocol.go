@@ -2,6 +2,7 @@ package staging
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"compress/flate"
 	"context"
@@ -33,6 +34,19 @@ type Request struct {
 	IsLast bool
 	// IsFile reports that the source is a single file, which appears in the listing under the name StagedTreeDirName.
 	IsFile bool
+	// IsUnattended reports that nobody answers the helper. It sends no message, and prints unattendedSuccess if it has needed
+	// nothing.
+	IsUnattended bool
+}
+
+const unattendedSuccess = "requeen-staged\n"
+
+// EncodeUnattended returns the helper's whole input for a build that must do with what the host has.
+func (q Request) EncodeUnattended() []byte {
+	var input bytes.Buffer
+	q.IsUnattended = true
+	_ = gob.NewEncoder(&input).Encode(q) // Strings and booleans always encode.
+	return input.Bytes()
 }
 
 // TransferStats counts the files that a build had to write, and the bytes that it had to fetch for them.
@@ -197,10 +211,19 @@ func Serve(stagingDir, liveDir string, decompress Decompressor, in io.Reader, ou
 	if err := p.decoder.Decode(&b.Request); err != nil {
 		return err
 	}
+	if b.IsUnattended {
+		p.encoder = gob.NewEncoder(io.Discard)
+	}
 	err := b.run()
 	if errors.Is(err, changes.ErrSyncFailed) {
 		// The next attempt would verify the cached files, which may differ from what reached the disk.
 		err = errors.Join(err, os.RemoveAll(stagingDir))
+	}
+	if b.IsUnattended {
+		if err == nil {
+			_, err = fmt.Fprint(out, unattendedSuccess)
+		}
+		return err
 	}
 	last := helperMessage{IsLast: true, Transfer: b.transfer}
 	if err != nil {

@@ -9,6 +9,7 @@
 # or begin|unpack|finish ATTEMPT FILL, and of begin BYTES FILES META META: what is kept of
 # the restore, before the place and after it. With FILL 1 a place that holds anything is
 # left as it is. lay is finish without the swap; build, of restore_stage.sh, takes the place of unpack.
+# restage ATTEMPT BYTES FILES META META HELPER REQUEST is for restore_swap.sh, which runs it before and after its question.
 # vacate ATTEMPT META META is begin and unpack for an empty tree: after finish, all that the place held is set aside.
 single=$1 volume=$2 witness=$3 apart=$4 helper=$5 left_out=$6
 shift 6
@@ -232,7 +233,7 @@ ready() { # BYTES FILES FILL
 }
 
 guards() {
-	lock_host
+	[ -n "$is_locked" ] || lock_host
 	guard_machine "$machine"
 	guard_token "$cluster" "$token"
 }
@@ -375,15 +376,6 @@ unpack() { # ATTEMPT [RESTIC SNAPSHOT FOLDER FOLDERS]
 	refuse 118 "the data can't be unpacked: $(reason "$said")"
 }
 
-# A container may have been started since the place was found unused: unpacking takes
-# hours. Only the engine knows, so whoever called asks it now, while the host's lock is
-# held and nothing is moved.
-unused() {
-	echo requeen-unused
-	answer=$(timeout "${guard_seconds:-90}" head -n 1)
-	[ "$answer" = unused ] || refuse 101 "nobody said that $place is not in use; nothing of it was moved"
-}
-
 # What was empty when the restore began may have been filled since.
 kept() {
 	rm -rf "$new" "$rec" || refuse 101 "what is unpacked beside $place can't be removed"
@@ -426,7 +418,7 @@ finish() { # ATTEMPT FILL
 		guard_place
 		lay "$1"
 		if there "$new"; then
-			unused
+			[ -n "$is_unused" ] || ask_if_unused "$place"
 			guard_place
 			[ "$2" != 1 ] || reached "$rec" swapping || ! filled || kept
 			prepare_excluded "$new"
@@ -533,5 +525,6 @@ lay)
 	;;
 unpack | unpack-zstd) unpack "$8" "$9" "${10}" "${11}" "${12}" ;;
 finish) finish "$8" "$9" ;;
+restage) if [ -n "$is_unused" ]; then finish '' 0; else restage "$8" "$9" "${10}" "${11}" "${12}" "${13}" "${14}"; fi ;;
 *) exit 2 ;;
 esac

@@ -2,6 +2,18 @@
 # has (internal/helper/staging). The file "linked" in a restore's record says that the tree may share files with the place,
 # and names the helper. An incomplete tree has at least an empty one, since it too must never pass for the backup's.
 
+# restore_swap.sh sets these once it has the host's lock, and once it knows that no place is in use.
+is_locked='' is_unused=''
+
+# A container may have been started since the place was found unused: unpacking takes
+# hours. Only the engine knows, so whoever called asks it now, while the host's lock is
+# held and nothing is moved.
+ask_if_unused() { # WHAT
+	echo requeen-unused
+	answer=$(timeout "${guard_seconds:-90}" head -n 1)
+	[ "$answer" = unused ] || refuse 101 "nobody said that $1 is not in use; nothing of it was moved"
+}
+
 has_entries() { # DIRECTORY
 	for f in "$1"/* "$1"/.[!.]* "$1"/..?*; do
 		there "$f" && return 0
@@ -52,6 +64,18 @@ build_tree() { # ATTEMPT HELPER LINKS YIELDS
 	[ "$4" != 1 ] || yield_to_applications
 	oom_score 1000
 	exec "$2" host-helper stage "$aside.part.$1" "$place"
+}
+
+# Makes a staged tree ready for its swap without requeen, or refuses. REQUEST is the helper's, in base64.
+restage() { # ATTEMPT BYTES FILES META META HELPER REQUEST
+	state=$(begin "$1" 0 "$2" "$3" "$4" "$5" "${6:+1}" 0) || exit
+	if [ "$state" = state=compare ] && [ -n "$7" ]; then
+		case $(printf %s "$7" | base64 -d | build_tree "$1" "$6" 1 0) in *requeen-staged) state=state=unpacked ;; esac
+	fi
+	[ "$state" = state=unpacked ] || refuse 101 "the data that was staged for $place is incomplete"
+	guard_place
+	lay "$1"
+	! there "$new" || prepare_excluded "$new"
 }
 
 # After the swap only the files that differed stay set aside. If that fails, the restored data are right all the same.

@@ -145,9 +145,12 @@ var (
 	// RecordDumpRestore records the progress of a database restore from a dump, and stores a dump of the former data.
 	RecordDumpRestore = GuardPrelude + JoinEmbeddedScripts("dump_aside")
 	// RunDataRestoreStage runs one stage of the restore of a directory or a file, such as unpacking or swapping.
-	RunDataRestoreStage = GuardPrelude +
-		JoinEmbeddedScripts("mounts", "needed", "unpack", "restic", "restore_inside", "restore_stage",
-			"restore_excluded", "restore_data")
+	RunDataRestoreStage = dataRestoreFunctions + JoinEmbeddedScripts("restore_data")
+	// SwapStagedData swaps in the staged data of several restores.
+	SwapStagedData = dataRestoreFunctions + "restore_one() (\n" + JoinEmbeddedScripts("restore_data") + ")\n" +
+		JoinEmbeddedScripts("restore_swap")
+	dataRestoreFunctions = GuardPrelude +
+		JoinEmbeddedScripts("mounts", "needed", "unpack", "restic", "restore_inside", "restore_stage", "restore_excluded")
 	// RemoveSetAsideData removes former data that a restore has set aside.
 	RemoveSetAsideData = GuardPrelude + JoinEmbeddedScripts("mounts", "needed", "remove_data_aside")
 )
