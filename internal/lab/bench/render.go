@@ -66,6 +66,7 @@ var about = map[string]struct{ title, method string }{
 		"but without `docker-state.json`: with that file Docker often rejects the tasks.\n" +
 		"That restore mostly waits, so a slower machine raises the ratio. The aim needs a processor with instructions for SHA-256."},
 	sectionDownloads: {"Downloads", downloadsMethod},
+	sectionDistance:  {"Distance", distanceMethod},
 	sectionHourly: {"Hourly runs", "Twelve services have 36 volumes of 6 MB. Twelve files change before each run of `init -schedule hourly`, which backs up from the host\n" +
 		"to an S3 server and deletes the oldest of 40 backups. The day's check and pruning are done, and drills are off.\n" +
 		"`restic backup` stores the same volumes, and deletes nothing."},

@@ -28,6 +28,7 @@ const (
 	sectionReboot         = "reboot"
 	sectionSlowLinks      = "slow-links"
 	sectionManyNodes      = "many-nodes"
+	sectionDistance       = "distance"
 )
 
 // group is a lab, and the sections that share it and its data.
@@ -49,6 +50,7 @@ var groups = []group{
 		{sectionServerRecovery, (*server).measureRecovery},
 		{sectionDownloads, (*server).measureDownloads},
 	}},
+	{lab.Options{Name: "bnfar", Managers: 1, Workers: 1}, []part{{sectionDistance, (*server).measureDistance}}},
 	{lab.Options{Name: "bnlarge", Managers: 1}, []part{{sectionLargeData, (*server).measureLargeData}}},
 	{lab.Options{Name: "bngrow", Managers: 1}, []part{{sectionGrowth, (*server).measureGrowth}}},
 	{lab.Options{Name: "bninc", Managers: 1}, []part{{sectionIncremental, (*server).measureVolume}}},

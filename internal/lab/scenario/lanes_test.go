@@ -22,6 +22,9 @@ var lanes = []string{
 	"TestApplications|TestDatabases|TestDataIncremental|TestEveryNodeIsStopped",
 }
 
+// testsAlone count round trips, which busy neighbours would inflate. They run before the lanes.
+const testsAlone = "TestSequentialTrips"
+
 // programVariable hands the built program to the lanes.
 const programVariable = "RQ_LAB_PROGRAM"
 
@@ -32,10 +35,14 @@ func selectsTests() bool {
 
 // runLanes runs each lane as a process, so that it has its own environment and its log stays in one piece.
 func runLanes() (status int) {
-	selections := []string{"-test.skip=^(" + strings.Join(lanes, "|") + ")$"}
+	selections := []string{"-test.skip=^(" + testsAlone + "|" + strings.Join(lanes, "|") + ")$"}
 	for _, lane := range lanes {
 		selections = append(selections, "-test.run=^("+lane+")$")
 	}
+	return max(runSideBySide("-test.run=^("+testsAlone+")$"), runSideBySide(selections...))
+}
+
+func runSideBySide(selections ...string) (status int) {
 	var running sync.WaitGroup
 	var reporting sync.Mutex
 	for _, selection := range selections {
