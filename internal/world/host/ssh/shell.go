@@ -99,7 +99,10 @@ func (sh *rootShell) run(ctx context.Context, c Command, giveBack func()) *Sessi
 	s.isInShell = true
 	stdoutEnd, stderrEnd := sh.stdout.passTo(s.stdout), sh.stderr.passTo(s.stderrWriter(c))
 	keep := context.AfterFunc(ctx, sh.kill)
-	if hasStreamedInput(c) {
+	isStreamed := hasStreamedInput(c)
+	if isStreamed {
+		sh.stdout.ignoreMarker()
+		sh.stderr.ignoreMarker()
 		sh.input.next <- strings.NewReader("exec " + commandLine(c) + "\n")
 		go func() {
 			if s.begins() { // the shell may read ahead until then
@@ -114,7 +117,7 @@ func (sh *rootShell) run(ctx context.Context, c Command, giveBack func()) *Sessi
 		status, isFree := sh.awaitEnds(stdoutEnd, stderrEnd)
 		switch {
 		case !isFree:
-			s.err = sh.failure(hasStreamedInput(c))
+			s.err = sh.failure(isStreamed)
 		case status != 0:
 			s.err = exitStatus(status)
 		}
@@ -239,6 +242,13 @@ func (o *markedOutput) passTo(w io.Writer) <-chan string {
 	return o.end
 }
 
+// ignoreMarker passes on everything at once. In a dialogue, bytes that are held back might never be followed by others.
+func (o *markedOutput) ignoreMarker() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.marker = nil
+}
+
 func (o *markedOutput) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -265,6 +275,9 @@ func (o *markedOutput) Write(p []byte) (int, error) {
 
 // markerIndex returns where the marker begins, also if data ends within it, or else the length of data.
 func (o *markedOutput) markerIndex(data []byte) int {
+	if o.marker == nil {
+		return len(data)
+	}
 	if at := bytes.Index(data, o.marker); at >= 0 {
 		return at
 	}

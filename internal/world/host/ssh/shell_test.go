@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 )
 
 // hostWithShells returns a host whose spare shells are all ready.
@@ -78,6 +79,24 @@ func TestStreamedInputReachesACommandInAShell(t *testing.T) {
 		t.Errorf("got %d of %d bytes, and %v", len(out), len(input), err)
 	}
 	awaitShells(t, h)
+}
+
+func TestADialogueInAShellHoldsNothingBack(t *testing.T) {
+	h, _ := hostWithShells(t)
+	conn, err := h.DialCommand(t.Context(), Command{Script: "cat", Root: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+	for b := range 256 {
+		if _, err = conn.Write([]byte{byte(b)}); err == nil {
+			_, err = conn.Read(make([]byte, 1))
+		}
+		if err != nil {
+			t.Fatalf("byte %d: %v", b, err)
+		}
+	}
 }
 
 type writerFunc func([]byte) (int, error)
