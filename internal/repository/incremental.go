@@ -240,6 +240,24 @@ func (in *NodeResticRepository) Preload(ctx context.Context) {
 	in.restic.PreloadSnapshot(ctx, in.ParentSnapshotID)
 }
 
+// HasSmallIndex reports whether composing and checking a snapshot take little memory.
+func (in *NodeResticRepository) HasSmallIndex(ctx context.Context) bool {
+	return in.restic.HasSmallIndex(ctx)
+}
+
+// QueueSmallUploads lets small files be stored in the background until ctx ends. PutUncommittedSnapshot reports their
+// failure. The caller must call wait before it returns to a caller that may release the lock.
+func (in *NodeResticRepository) QueueSmallUploads(ctx context.Context) (wait func()) {
+	queue := restic.NewUploadQueue(ctx)
+	in.restic.Uploads = queue
+	return func() { _ = queue.Flush() }
+}
+
+// stored returns the restic repository as the storage has it, without the files that are queued.
+func (in *NodeResticRepository) stored() restic.Repository {
+	return in.repo.resticRepository(in.resticName, in.restic.Password)
+}
+
 // ServeBackup lets the restic that run starts on a host add one snapshot, and returns that snapshot. Unless
 // HostUploadsDirectly is set, that restic sees only the snapshot parent, and can't delete anything.
 func (in *NodeResticRepository) ServeBackup(ctx context.Context, parent string, run restic.RemoteRunner) (state.Snapshot, error) {
@@ -284,6 +302,9 @@ func (in *NodeResticRepository) FolderDigests(
 func (in *NodeResticRepository) ComposeSnapshot(ctx context.Context, c *restic.Composition) (state.Snapshot, error) {
 	added, err := in.restic.ComposeSnapshot(ctx, c)
 	in.repeatsParent = slices.Contains(c.RepeatedSnapshotIDs, in.ParentSnapshotID)
+	if err != nil && in.restic.Uploads.Flush() != nil { // A failed upload is no damage of the earlier files.
+		return in.singleAddedSnapshot(added, in.restic.Uploads.Flush())
+	}
 	return in.singleAddedSnapshot(added, in.recordIfDamage(ctx, err))
 }
 
@@ -304,13 +325,19 @@ func (in *NodeResticRepository) singleAddedSnapshot(added restic.AddedData, err 
 func (in *NodeResticRepository) PutUncommittedSnapshot(
 	ctx context.Context, id string, s state.Snapshot,
 ) (state.StoredObject, error) {
-	check := in.restic.CheckSnapshotStructure
+	check := in.stored().CheckSnapshotStructure
 	if in.repeatsParent {
-		check = in.restic.CheckRepeatedSnapshot
+		check = in.stored().CheckRepeatedSnapshot
 	}
-	err := in.recordIfDamage(ctx, check(ctx, s.ID))
 	in.repeatsParent = false
-	if err != nil {
+	err := in.restic.Uploads.AwaitWritten()
+	if err == nil {
+		err = check(ctx, s.ID)
+	}
+	if err := in.restic.Uploads.Flush(); err != nil {
+		return state.StoredObject{}, in.repo.wrapResticError("storing the data of "+in.node, err)
+	}
+	if err = in.recordIfDamage(ctx, err); err != nil {
 		return state.StoredObject{}, in.repo.wrapResticError("checking the new snapshot of "+in.node, err)
 	}
 	var small bytes.Buffer

@@ -128,10 +128,11 @@ func (in *NodeResticRepository) recordIfDamage(ctx context.Context, err error) e
 // CheckIfDamaged checks the restic repository after a failed upload, and reports whether it is damaged. If so, the next
 // OpenOrCreateNodeRestic creates a new one.
 func (in *NodeResticRepository) CheckIfDamaged(ctx context.Context) bool {
+	_ = in.restic.Uploads.Flush() // The check shows what a failure has left.
 	store.Forget(in.repo.store, in.restic.Prefix)
 	err := in.restic.RecordedDamageError(ctx)
 	if err == nil {
-		err = in.recordIfDamage(ctx, in.restic.RunStructureCheck(ctx, []string{in.ParentSnapshotID}))
+		err = in.recordIfDamage(ctx, in.stored().RunStructureCheck(ctx, []string{in.ParentSnapshotID}))
 	}
 	return errors.Is(err, restic.ErrDamaged)
 }

@@ -2,6 +2,7 @@ package repository
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -9,11 +10,14 @@ import (
 	"io/fs"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -281,8 +285,10 @@ func (r *Repository) VerifyWanted(ctx context.Context, id string, wanted func(ob
 		return err
 	}
 	var faults []error
-	for _, o := range b.Stored {
-		if !wanted(o.Name) {
+	objects := lists.Filter(b.Stored, func(o state.StoredObject) bool { return wanted(o.Name) })
+	isDone := parallel.Map(objects, store.MaxConcurrentRequests, func(o state.StoredObject) bool { return r.isSmallAndIntact(ctx, id, o) })
+	for i, o := range objects {
+		if isDone[i] {
 			continue
 		}
 		err := r.recordArchiveDamage(ctx, id, o, r.checkStored(ctx, id, o))
@@ -298,4 +304,21 @@ func (r *Repository) VerifyWanted(ctx context.Context, id string, wanted func(ob
 		}
 	}
 	return errors.Join(faults...)
+}
+
+// maxQuicklyVerifiedBytes is the size of the largest object that is verified beside others, without a report of progress.
+const maxQuicklyVerifiedBytes = 1 << 20
+
+// isSmallAndIntact verifies a small object, and records nothing. A failure is left for a second look.
+func (r *Repository) isSmallAndIntact(ctx context.Context, id string, o state.StoredObject) bool {
+	quiet := *r
+	quiet.opts.Reads = nil
+	verifyInRestic := func() error {
+		if !o.InRestic() {
+			return nil
+		}
+		return r.resticRepository(o.Snapshot.Repository, "").VerifyKeyAndSnapshotFile(ctx, o.Snapshot.ID)
+	}
+	verifyOwn := func() error { return quiet.checkStored(ctx, id, o) }
+	return o.Size <= maxQuicklyVerifiedBytes && cmp.Or(parallel.Do(verifyOwn, verifyInRestic)...) == nil
 }

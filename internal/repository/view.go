@@ -2,6 +2,7 @@ package repository
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,8 +10,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/state"
 )
 
 // View is shared by all repositories that one command opens. It keeps their connections, and what the command has
@@ -118,6 +121,16 @@ func (r *Repository) uncached() *Repository {
 	direct := *r
 	direct.store, direct.opts.Reuse = store.Uncached(r.store), min(r.opts.Reuse, ReuseDecoding)
 	return &direct
+}
+
+// GetBackupIfListed is GetBackup for a backup that is probably not stored yet. It asks the storage again unless the
+// command's view shows that it is not.
+func (r *Repository) GetBackupIfListed(ctx context.Context, id string) (state.Backup, error) {
+	b, err := r.GetBackup(ctx, id)
+	if store.IsCached(r.store) && !errors.Is(err, repoerr.ErrNotFound) {
+		return r.uncached().get(ctx, id)
+	}
+	return b, err
 }
 
 // manifests returns the cache of decoded manifests, or nil if the repository uses none.

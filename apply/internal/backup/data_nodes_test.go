@@ -88,8 +88,8 @@ func TestEarlierDataOfSeveralNodesIsCheckedAtOnce(t *testing.T) {
 		if _, err := apply.Start(t.Context(), through, runtest.Request(p, t.TempDir())); err != nil {
 			t.Fatal(err)
 		}
-		if have := time.Duration(checks.lastEnd.Load()); have != 2*time.Second {
-			t.Errorf("the checks of eight nodes took %s, want 2s", have)
+		if have := time.Duration(checks.lastEnd.Load()); have != time.Second {
+			t.Errorf("the checks of eight nodes took %s, want 1s", have)
 		}
 	})
 }

@@ -211,9 +211,8 @@ type snapshotCheck struct {
 	node string
 }
 
-// maxConcurrentSnapshotChecks is the number of nodes whose data is checked at once. Each check has its own connection
-// to the storage, and an SFTP server may turn away more than ten simultaneous logins.
-const maxConcurrentSnapshotChecks = 4
+// maxConcurrentSnapshotChecks is the number of nodes whose data is checked at once. Each check reads several files at once.
+const maxConcurrentSnapshotChecks = 12
 
 // failedUploadSearchTimeout limits the search of one repository for the leftovers of failed backups.
 const failedUploadSearchTimeout = 2 * time.Minute

@@ -93,13 +93,31 @@ func (r *Set) StillHolds(ctx context.Context) error {
 	if err := r.MayAct(); err != nil {
 		return err
 	}
-	for _, h := range r.counting() {
+	locks, began := r.counting(), r.Clock.Now()
+	awaitByRepository := map[string]func() error{}
+	for _, h := range locks[min(1, len(locks)):] { // The others are asked while the first one is.
+		if l, canBegin := h.lock.(backgroundChecker); canBegin {
+			awaitByRepository[h.repository] = l.BeginCheck(ctx)
+		}
+	}
+	for _, h := range locks {
+		if await := awaitByRepository[h.repository]; await != nil && await() == nil && since(began, r.Clock.Now()) < earlyCheckLasts {
+			continue
+		}
 		if err := r.checked(ctx, h); err != nil {
 			return r.lost(h, err)
 		}
 	}
 	return nil
 }
+
+// backgroundChecker is a lock whose Check can run beside that of another lock.
+type backgroundChecker interface {
+	BeginCheck(ctx context.Context) (await func() error)
+}
+
+// earlyCheckLasts is how long the check of a lock counts while another lock is being checked.
+const earlyCheckLasts = 2 * time.Second
 
 // checked looks at a lock. While no manager answers, that of the cluster can't be looked
 // at, and what is to come rests on one that does: an election is waited for.

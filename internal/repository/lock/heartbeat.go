@@ -75,6 +75,13 @@ func (h *Held) Check(ctx context.Context) error {
 		"check read access to the repository", err)
 }
 
+// BeginCheck runs Check in the background, and returns the function that waits for its result.
+func (h *Held) BeginCheck(ctx context.Context) (await func() error) {
+	await = sync.OnceValue(func() error { return h.Check(ctx) })
+	go func() { _ = await() }()
+	return await
+}
+
 // holds looks once; what it gives is ErrLocked only when the lock is lost.
 func (h *Held) holds(ctx context.Context) error {
 	var own bool

@@ -123,6 +123,9 @@ type blobLocation struct {
 
 // readVerifiedFile returns a repository file, or an ErrDamaged if its SHA-256 differs from its name.
 func (r Repository) readVerifiedFile(ctx context.Context, dir, id string) ([]byte, error) {
+	if content := r.Uploads.content(dir, id); content != nil {
+		return content, nil
+	}
 	content, err := store.ReadAll(ctx, r.Store, r.fileKey(dir, id), maxInMemoryFileBytes)
 	if err == nil && contentID(content) != id {
 		err = fmt.Errorf("%w: %s/%s does not match its checksum", ErrDamaged, dir, id)

@@ -84,7 +84,7 @@ func TestAHostFetchesPacksByLinksOrElseFromRequeen(t *testing.T) {
 		s.server = server
 		s.read.Store(0)
 		_, err := r.ServeToHost(t.Context(), Access{VisibleSnapshotIDs: added.SnapshotIDs, MayUsePresignedURLs: true, OnBytesRead: counted.Store}, func(ctx context.Context, _ string, conn io.ReadWriter) error {
-			return packs.RunRestic(ctx, conn, &said, "restic", "restore", "--no-lock", "--no-cache", "--target="+target, added.SnapshotIDs[0])
+			return packs.RunRestic(ctx, conn, nil, &said, "restic", "restore", "--no-lock", "--no-cache", "--target="+target, added.SnapshotIDs[0])
 		})
 		server.Close()
 		if restored, _ := os.ReadFile(filepath.Join(target, "stdin")); err != nil || !bytes.Equal(restored, content) {

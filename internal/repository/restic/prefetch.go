@@ -3,11 +3,13 @@ package restic
 import (
 	"context"
 	"path"
+	"slices"
 	"sync"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/world/helper/packs"
 )
 
 const (
@@ -15,6 +17,8 @@ const (
 	maxConcurrentLargeReads = 4
 	// maxSmallFilesBytes is the total size up to which files count as small.
 	maxSmallFilesBytes = 8 << 20
+	// maxSmallIndexBytes is the total size of the index files that take only a few megabytes once they are decoded.
+	maxSmallIndexBytes = 1 << 20
 )
 
 // IsImmutableFile reports whether a key of a restic repository is never replaced, and content is not known to be wrong
@@ -44,70 +48,74 @@ func concurrentReadsOf(files []fileEntry) int {
 	return maxConcurrentLargeReads
 }
 
-// prefetch reads the config, the keys, a small index and the files of some snapshots into the command's view, all at
-// once. It reports whether the index is among them. Whoever needs a file reports its failure.
-func (r Repository) prefetch(ctx context.Context, snapshots ...string) (hasIndex bool) {
+// HasSmallIndex reports whether the index takes so little memory that many repositories may be read at once.
+func (r Repository) HasSmallIndex(ctx context.Context) bool {
+	files, err := r.listResticFiles(ctx, indexDir)
+	return err == nil && totalSize(files) <= maxSmallIndexBytes
+}
+
+// prefetch reads the config, the keys, the index and the files of some snapshots into the command's view, all at once.
+// It leaves out an index that the view could not hold. Whoever needs a file reports its failure.
+func (r Repository) prefetch(ctx context.Context, snapshots ...string) {
 	if !store.IsCached(r.Store) {
-		return false
-	}
-	readIfSmall := func(dir string, files []fileEntry) bool {
-		isSmall := totalSize(files) <= maxSmallFilesBytes
-		if isSmall {
-			parallel.Each(files, store.MaxConcurrentRequests, func(f fileEntry) { _, _ = r.readVerifiedFile(ctx, dir, f.Name) })
-		}
-		return isSmall
-	}
-	readDirectory := func(dir string) bool {
-		files, err := r.listResticFiles(ctx, dir)
-		return err == nil && readIfSmall(dir, files)
+		return
 	}
 	var reading sync.WaitGroup
 	reading.Go(func() { _, _ = r.Exists(ctx) })
-	reading.Go(func() { readDirectory(keysDir) })
-	reading.Go(func() { hasIndex = readDirectory(indexDir) })
+	for _, dir := range []string{keysDir, indexDir} {
+		reading.Go(func() {
+			if files, err := r.listResticFiles(ctx, dir); err == nil && totalSize(files) <= maxSmallFilesBytes {
+				r.prefetchFiles(ctx, dir, files)
+			}
+		})
+	}
 	for _, id := range lists.Filter(snapshots, IsID) {
 		reading.Go(func() { _, _ = r.readVerifiedFile(ctx, snapshotsDir, id) })
 	}
 	reading.Wait()
-	return hasIndex
 }
 
-// PreloadSnapshot reads what a backup needs of its parent snapshot into the command's view, so that this overlaps with
-// the work on the host. It leaves out the directories of a repository with a large index, which take much memory.
-func (r Repository) PreloadSnapshot(ctx context.Context, snapshot string) {
-	if !r.prefetch(ctx, snapshot) || snapshot == "" {
-		return
+func (r Repository) prefetchFiles(ctx context.Context, dir string, files []fileEntry) {
+	parallel.Each(files, store.MaxConcurrentRequests, func(f fileEntry) { _, _ = r.readVerifiedFile(ctx, dir, f.Name) })
+}
+
+// PreloadSnapshot reads the index and the upper directories of a snapshot into the command's view, if they are small. It
+// returns the packs of those directories, the root's first.
+func (r Repository) PreloadSnapshot(ctx context.Context, snapshot string) (treePacks []packs.FileEntry) {
+	if !store.IsCached(r.Store) || !r.HasSmallIndex(ctx) {
+		return nil
 	}
+	r.prefetch(ctx, snapshot)
 	w := &snapshotComposer{treeStore: treeStore{Repository: r}, rootsBySnapshotID: map[string]directory{}}
-	if w.loadMasterKey(ctx) != nil || w.loadTreeLocations(ctx) != nil {
-		return
-	}
-	packSizes := map[string]int64{}
-	for _, at := range w.treeLocationsByID {
-		packSizes[at.packID] += at.bytesInPack()
+	if snapshot == "" || w.loadMasterKey(ctx) != nil || w.loadTreeLocations(ctx) != nil {
+		return nil
 	}
 	root, err := w.readRootTreeID(ctx, snapshot)
 	if err != nil {
-		return
+		return nil
+	}
+	sizeByPackID := map[string]int64{}
+	for _, at := range w.treeLocationsByID {
+		sizeByPackID[at.packID] += at.bytesInPack()
 	}
 	// Each turn reads the packs of one level: the root, the sources' folders, and the sources' own directories.
-	isRead, bytes := map[string]bool{}, int64(0)
 	for level, depth := []string{root}, 0; depth < 3; depth++ {
-		var packs []string
-		for _, id := range level {
-			if pack := w.treeLocationsByID[id].packID; IsID(pack) && !isRead[pack] {
-				packs, isRead[pack] = append(packs, pack), true
-				bytes += packSizes[pack]
-			}
-		}
-		if bytes > maxSmallFilesBytes {
-			return
-		}
-		parallel.Each(packs, store.MaxConcurrentRequests, func(id string) { _, _ = r.readVerifiedFile(ctx, dataDir, id) })
-		if depth < 2 {
+		if depth > 0 {
 			level = w.subtreesOf(ctx, level)
 		}
+		all := slices.Clone(treePacks)
+		for _, id := range level {
+			if pack := w.treeLocationsByID[id].packID; IsID(pack) {
+				all = lists.AppendIfAbsent(all, fileEntry{Name: pack, Size: sizeByPackID[pack]})
+			}
+		}
+		if totalSize(all) > maxSmallIndexBytes {
+			break
+		}
+		r.prefetchFiles(ctx, dataDir, all[len(treePacks):])
+		treePacks = all
 	}
+	return treePacks
 }
 
 // subtreesOf returns the IDs of the directories in those of the trees that can be read.

@@ -34,6 +34,7 @@ type Repository struct {
 	Store    store.Store
 	Prefix   string // the prefix of all its keys, which ends in a slash
 	Password string
+	Uploads  *UploadQueue // stores small files in the background; may be nil
 }
 
 // Access holds the permissions of one restic process. The zero value allows only reading, and hides all snapshots.
@@ -51,8 +52,8 @@ func (a Access) readOnly() Access {
 	return Access{VisibleSnapshotIDs: a.VisibleSnapshotIDs, OnBytesRead: a.OnBytesRead}
 }
 
-// AddedData describes what a restic process has stored. Except for the packs of a direct upload, all of it is durable, and
-// was verified by reading it back or by a checksum.
+// AddedData describes what a restic process has stored. Except for the packs of a direct upload and for queued files, all
+// of it is durable, and was verified by reading it back or by a checksum.
 type AddedData struct {
 	SnapshotIDs       []string
 	Bytes             int64

@@ -1,13 +1,11 @@
 package restic
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,7 +19,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/crypto/poly1305" //nolint:staticcheck // each key is used for one file
 
@@ -48,9 +45,6 @@ func IsID(text string) bool {
 // file ID.
 var requestPathPattern = regexp.MustCompile(`^/(?:(config)|(data|index|keys|locks|snapshots)/([0-9a-f]{64})?)$`)
 
-// maxLocksPerProcess is the maximum number of locks that one restic process may hold. It limits the memory that they can use.
-const maxLocksPerProcess = 16
-
 // server serves restic's REST protocol to one restic process. A storage failure stops that process at once and is
 // reported as the cause, because the store has already retried, and restic would keep retrying for a quarter of an
 // hour.
@@ -59,12 +53,12 @@ type server struct {
 	access            Access
 	basicAuthPassword string // the password for HTTP basic auth; "" if the connection itself is private
 	abort             context.CancelCauseFunc
+	locks             packs.Locks
 
 	activeRequests       sync.RWMutex // each request holds a read lock, so that shutdown can wait for all of them
 	checksummedPackCount atomic.Int64 // counts the packs that the storage has verified, from a random start
 
 	mu           sync.Mutex
-	locks        map[string][]byte
 	unsyncedDirs map[string]bool // the directories whose new files are not yet durable
 	added        AddedData
 	bytesRead    int64
@@ -75,7 +69,7 @@ type server struct {
 // files durable, and returns what was added.
 func (r Repository) withServer(ctx context.Context, a Access, use func(context.Context, *server) error) (AddedData, error) {
 	call, fail := context.WithCancelCause(ctx)
-	s := &server{Repository: r, access: a, abort: fail, locks: map[string][]byte{}, unsyncedDirs: map[string]bool{}}
+	s := &server{Repository: r, access: a, abort: fail, unsyncedDirs: map[string]bool{}}
 	s.checksummedPackCount.Store(rand.Int64N(packsPerReadBackSample))
 	err := use(call, s)
 	err = cmp.Or(context.Cause(call), err)
@@ -102,6 +96,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer s.activeRequests.RUnlock()
 	_, secret, _ := r.BasicAuth()
 	parts := requestPathPattern.FindStringSubmatch(r.URL.Path)
+	var err error
 	switch {
 	case subtle.ConstantTimeCompare([]byte(secret), []byte(s.basicAuthPassword)) != 1 || r.Context().Err() != nil:
 		w.WriteHeader(http.StatusForbidden)
@@ -109,28 +104,36 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.countDirectDownloadBytes(r)
 	case r.URL.Path == packs.CACertificatesEndpoint && s.access.MayUsePresignedURLs:
 		s.sendCACertificates(w, r)
+	case r.URL.Path == packs.OpeningEndpoint:
+		s.sendOpening(r.Context(), w)
+	case r.URL.Path == packs.UploadsEndpoint:
+		err = s.addUploads(r)
 	case parts == nil:
 		w.WriteHeader(http.StatusNotFound)
 	case parts[2] == locksDir:
-		s.handleLockRequest(w, r, parts[3])
+		s.locks.Serve(w, r, parts[3])
 	default:
-		if err := s.handleFileRequest(w, r, parts[1]+parts[2], parts[3]); err != nil {
-			if r.Context().Err() == nil { // otherwise restic itself has cancelled the request
-				s.abort(err)
-			}
-			panic(http.ErrAbortHandler) // part of the response may already have been sent
+		err = s.handleFileRequest(w, r, parts[1]+parts[2], parts[3])
+	}
+	if err != nil {
+		if r.Context().Err() == nil { // otherwise restic itself has cancelled the request
+			s.abort(err)
 		}
+		panic(http.ErrAbortHandler) // part of the response may already have been sent
 	}
 }
+
+func isContentFile(dir, id string) bool { return id != "" && slices.Contains(referenceOrder, dir) }
+
+func (s *server) mayAdd(dir, id string) bool { return s.access.MayAdd && isContentFile(dir, id) }
 
 // handleFileRequest handles a request to add, remove, list or read repository files. It returns an error if the process
 // lacks the permission, or if the storage fails.
 func (s *server) handleFileRequest(w http.ResponseWriter, r *http.Request, dir, id string) error {
-	isContent := id != "" && dir != keysDir
 	switch {
-	case r.Method == http.MethodPost && isContent && s.access.MayAdd:
+	case r.Method == http.MethodPost && s.mayAdd(dir, id):
 		return s.addFile(r.Context(), dir, id, r.Body, r.ContentLength)
-	case r.Method == http.MethodDelete && isContent && s.access.MayRemove:
+	case r.Method == http.MethodDelete && isContentFile(dir, id) && s.access.MayRemove:
 		if err := s.syncNewFiles(r.Context()); err != nil { // the files that replace this one must be durable first
 			return err
 		}
@@ -138,16 +141,17 @@ func (s *server) handleFileRequest(w http.ResponseWriter, r *http.Request, dir, 
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		return fmt.Errorf("restic may not %s %s", r.Method, r.URL.Path)
 	case id == "" && dir != configFile:
-		return s.sendFileList(r.Context(), w, dir)
+		list, err := s.listVisibleFiles(r.Context(), dir)
+		if err == nil {
+			packs.WriteListing(w, list)
+		}
+		return err
 	}
 	return s.sendFile(w, r, dir, id)
 }
 
 // fileEntry is the name and the size of a repository file, as restic's REST protocol lists them.
-type fileEntry struct {
-	Name string `json:"name"`
-	Size int64  `json:"size"`
-}
+type fileEntry = packs.FileEntry
 
 // listResticFiles lists restic's files in a directory of the repository. It ignores other files, such as those that a NAS or
 // an interrupted upload leaves.
@@ -156,31 +160,30 @@ func (r Repository) listResticFiles(ctx context.Context, dir string) ([]fileEntr
 	list := []fileEntry{}
 	for _, o := range objects {
 		if id := path.Base(o.Key); IsID(id) && o.Key == r.fileKey(dir, id) {
-			list = append(list, fileEntry{id, o.Size})
+			list = append(list, fileEntry{Name: id, Size: o.Size})
 		}
 	}
-	return list, err
+	return r.Uploads.appendQueued(list, dir), err
 }
 
-// sendFileList responds with the files in a directory. It hides the snapshots that the process may not see.
-func (s *server) sendFileList(ctx context.Context, w http.ResponseWriter, dir string) error {
+// listVisibleFiles returns the files in a directory, without the snapshots that the process may not see.
+func (s *server) listVisibleFiles(ctx context.Context, dir string) ([]fileEntry, error) {
 	list, err := s.listResticFiles(ctx, dir)
-	if err != nil {
-		return err
-	}
 	if dir == snapshotsDir {
 		s.mu.Lock()
 		seen := slices.Concat(s.access.VisibleSnapshotIDs, s.added.SnapshotIDs)
 		s.mu.Unlock()
 		list = slices.DeleteFunc(list, func(e fileEntry) bool { return !slices.Contains(seen, e.Name) })
 	}
-	writeFileList(w, list)
-	return nil
+	return list, err
 }
 
-func writeFileList(w http.ResponseWriter, list []fileEntry) {
-	w.Header().Set("Content-Type", "application/vnd.x.restic.rest.v2")
-	_ = json.NewEncoder(w).Encode(list) // restic notices a truncated list
+// openRange opens a byte range of a file, which may still be queued.
+func (r Repository) openRange(ctx context.Context, dir, id string, offset, length int64) (io.ReadCloser, int64, error) {
+	if content := r.Uploads.content(dir, id); content != nil {
+		return store.OpenBytesRange(content, offset, length)
+	}
+	return r.Store.OpenRange(ctx, r.fileKey(dir, id), offset, length)
 }
 
 // sendFile responds with a file or a byte range of it, or redirects the request to a presigned URL.
@@ -195,7 +198,7 @@ func (s *server) sendFile(w http.ResponseWriter, r *http.Request, dir, id string
 		return nil
 	}
 	name := strings.TrimPrefix(s.fileKey(dir, id), s.Prefix)
-	in, size, err := s.Store.OpenRange(r.Context(), s.Prefix+name, offset, length)
+	in, size, err := s.openRange(r.Context(), dir, id, offset, length)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: %s", errFileMissing, name)
 	}
@@ -250,24 +253,49 @@ func (s *server) addBytesRead(n int64) {
 	}
 }
 
-// addFile stores a file that restic has sent, and records it in s.added. Before an index or a snapshot it makes all
-// earlier files durable, so that a power failure can't leave references to missing files.
+// addFile stores or queues a file that restic has sent, and records it in s.added. Before an index or a snapshot it makes
+// all earlier files durable, so that a power failure can't leave references to missing files.
 func (s *server) addFile(ctx context.Context, dir, id string, body io.Reader, size int64) (err error) {
-	if dir == dataDir {
+	queued, err := s.Uploads.snapshot()
+	if err == nil && dir != dataDir {
+		err = s.syncNewFiles(ctx)
+	}
+	isQueued := err == nil && s.Uploads.reserve(size)
+	switch {
+	case err != nil:
+	case isQueued:
+		err = s.queueFile(dir, id, body, size)
+	case dir == dataDir:
 		size, err = s.putPack(ctx, id, body, size)
-	} else if err = s.syncNewFiles(ctx); err == nil {
-		size, err = s.writeAndVerifyFile(ctx, dir, id, body)
+	default:
+		if err = s.Uploads.awaitReferencedBy(dir, queued); err == nil {
+			size, err = s.writeAndVerifyFile(ctx, dir, id, body)
+		}
 	}
 	if err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.unsyncedDirs[path.Dir(s.fileKey(dir, id))+"/"] = true
+	if !isQueued {
+		s.unsyncedDirs[path.Dir(s.fileKey(dir, id))+"/"] = true
+	}
 	s.added.Bytes += size
 	if dir == snapshotsDir {
 		s.added.SnapshotIDs = append(s.added.SnapshotIDs, id)
 	}
+	return nil
+}
+
+func (s *server) queueFile(dir, id string, body io.Reader, size int64) error {
+	content := make([]byte, size)
+	if _, err := io.ReadFull(body, content); err != nil {
+		return err
+	}
+	if contentID(content) != id {
+		return fmt.Errorf("%s/%s was received with a wrong checksum", dir, id)
+	}
+	s.Uploads.add(s, dir, id, content)
 	return nil
 }
 
@@ -343,28 +371,4 @@ func (s *server) syncNewFiles(ctx context.Context) error {
 		delete(s.unsyncedDirs, dir)
 	}
 	return nil
-}
-
-// handleLockRequest handles a request to list, add, read or remove restic's locks, which are kept only in memory.
-func (s *server) handleLockRequest(w http.ResponseWriter, r *http.Request, id string) {
-	body, _ := io.ReadAll(io.LimitReader(r.Body, store.MaxMetadataObjectBytes))
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	held, isHeld := s.locks[id]
-	switch {
-	case id == "":
-		list := []fileEntry{}
-		for name, content := range s.locks {
-			list = append(list, fileEntry{name, int64(len(content))})
-		}
-		writeFileList(w, list)
-	case r.Method == http.MethodPost && len(s.locks) < maxLocksPerProcess:
-		s.locks[id] = body
-	case !isHeld:
-		w.WriteHeader(http.StatusNotFound)
-	case r.Method == http.MethodDelete:
-		delete(s.locks, id)
-	default:
-		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(held))
-	}
 }

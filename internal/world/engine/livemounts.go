@@ -11,8 +11,10 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/volume"
+
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // RunningContainerMounts returns the mounts of the running containers that are backed by a host directory and that isWanted
@@ -20,26 +22,34 @@ import (
 func (c *Client) RunningContainerMounts(
 	ctx context.Context, isWanted func(state.LiveMount) bool,
 ) (mounts []state.LiveMount, _ error) {
-	containers, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{})
+	var containers []container.Summary
+	var volumes volume.ListResponse
+	err := keepalive.Pipeline(ctx,
+		callInto(&containers, c, "list containers", c.api.ContainerList, container.ListOptions{}),
+		callInto(&volumes, c, "list volumes", c.api.VolumeList, volume.ListOptions{}),
+	)
 	if err != nil {
 		return nil, err
 	}
-	volumes, err := callWith(ctx, c, "list volumes", c.api.VolumeList, volume.ListOptions{})
-	if err != nil {
-		return nil, err
+	wantedOf := func(o container.Summary) []state.LiveMount {
+		return lists.Filter(hostBackedMounts(o, volumes.Volumes), isWanted)
 	}
-	for _, o := range slices.DeleteFunc(containers, isHolderContainer) {
-		wanted := lists.Filter(hostBackedMounts(o, volumes.Volumes), isWanted)
-		if len(wanted) == 0 {
-			continue
-		}
+	containers = slices.DeleteFunc(containers, func(o container.Summary) bool { return isHolderContainer(o) || len(wantedOf(o)) == 0 })
+	inspected, err := keepalive.Map(ctx, containers, func(ctx context.Context, o container.Summary) (*container.InspectResponse, error) {
 		one, err := callWith(ctx, c, "inspect container", c.api.ContainerInspect, o.ID)
 		if errdefs.IsNotFound(err) {
-			continue
-		} else if err != nil {
-			return nil, err
+			return nil, nil
 		}
-		for _, m := range wanted {
+		return &one, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i, one := range inspected {
+		if one == nil {
+			continue
+		}
+		for _, m := range wantedOf(containers[i]) {
 			asked := lists.Find(one.HostConfig.Mounts, func(asked mount.Mount) bool {
 				return path.Clean(asked.Target) == m.Target
 			})

@@ -6,6 +6,6 @@
 //   - pgpages verifies the checksums of a PostgreSQL server's data pages.
 //   - staging builds a restored tree next to a volume or directory that is still in use.
 //   - fill restores data into empty volumes and directories.
-//   - packs serves a repository to the host's restic during a restore, and fetches pack files from signed URLs.
+//   - packs serves a repository to the host's restic in few round trips, and fetches pack files from signed URLs.
 //   - putback restores single files into a volume or directory that is in use.
 package helper

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
@@ -85,16 +86,24 @@ func RunHelper(args []string, decompress staging.Decompressor, stdin io.Reader, 
 	return helperSays(fmt.Errorf("%q is not a command of the helper", args[0]))
 }
 
+// resticInputDescriptor is where restic.sh passes the stream that restic backs up.
+const resticInputDescriptor = 5
+
 // packsMain adds nothing to the words of a restic that has failed: their last line is the cause.
 func packsMain(args []string, stdin io.Reader, stdout io.Writer) int {
 	if len(args) == 0 {
 		return helperSays(errors.New("packs needs a program"))
 	}
 	ssh.EnlargePipeBuffer(os.Stdin)
+	ssh.EnlargePipeBuffer(os.Stdout)
+	var input io.Reader
+	if slices.Contains(args, "--stdin") {
+		input = os.NewFile(resticInputDescriptor, "restic's input")
+	}
 	err := packs.RunRestic(context.Background(), struct {
 		io.Reader
 		io.Writer
-	}{stdin, stdout}, os.Stderr, args[0], args[1:]...)
+	}{stdin, stdout}, input, os.Stderr, args[0], args[1:]...)
 	if exit, hasRun := errors.AsType[*exec.ExitError](err); hasRun && exit.Exited() {
 		return exit.ExitCode()
 	}

@@ -67,7 +67,9 @@ func (h *Host) RunResticBackup(ctx context.Context, b ResticBackupRequest, link 
 	if err != nil {
 		return false, err
 	}
-	args := []string{b.MachineID, program, h.pool.stateDir(), h.Target().Name, b.ParentSnapshotID, b.HelperWorkDir}
+	args := []string{
+		b.MachineID, program, h.pool.stateDir(), h.Target().Name, b.ParentSnapshotID, b.HelperWorkDir, h.presentHelper(ctx),
+	}
 	command := ssh.Command{Script: scripts.ResticBackup, Args: args, Lines: b.ConsumeOutputLine, Root: true}
 	err = h.Run(ctx, link.attachToCommand(command))
 	if exit := new(ssh.ExitError); errors.As(err, &exit) && exit.Status == resticIncompleteExitStatus {

@@ -20,6 +20,7 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/imagetar"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // The incremental sources of a node are stored in four steps. A "tree" is a volume or directory that restic reads file
@@ -39,7 +40,7 @@ const maxConcurrentSources = 3
 
 // snapshotBatch stores several sources of one node in a single restic snapshot, or as full archives (full_archives.go).
 type snapshotBatch struct {
-	*Reader
+	Reader          // Reader is the batch's own copy.
 	node, machineID string
 	host            host.Machine
 	helperPath      string // helperPath is the path of the helper binary on the host.
@@ -60,6 +61,8 @@ type snapshotBatch struct {
 
 	readingDone     chan struct{} // readingDone is closed when the volumes no longer need to stay mounted.
 	backgroundTasks sync.WaitGroup
+	// databaseSlots limits the concurrent work on the databases in the items that wait on the host.
+	databaseSlots chan struct{}
 	// resticMu allows one restic process at a time, because with direct uploads everything new in the storage is
 	// attributed to the current process.
 	resticMu sync.Mutex
@@ -101,6 +104,8 @@ type batchItem struct {
 	parentSnapshotID string
 	// fileStats holds the file statistics from the helper's most recent walk.
 	fileStats *fileStats
+	// waitsOnHost reports that the helper is asked to list the source at once, and limits the concurrent walks itself.
+	waitsOnHost bool
 	// isReadFileByFile reports that restic reads the source file by file, and not as a stream.
 	isReadFileByFile bool
 	// hasDatabaseNeedingConsistentCopy reports that the source contains a database that needs a point-in-time copy,
@@ -158,15 +163,28 @@ func (b *snapshotBatch) readAndCommitSnapshot(ctx context.Context, first ports.D
 		return err
 	}
 	defer func() { _ = repo.Close() }()
-	if b.helperPath, err = b.host.EnsureHelper(ctx); err != nil {
+	var password string
+	failures := parallel.Do(
+		func() (err error) { b.helperPath, err = b.host.EnsureHelper(ctx); return err },
+		func() (err error) { password, err = b.storedResticPassword(ctx, repo); return err },
+	)
+	if err := cmp.Or(failures...); err != nil {
 		return err
 	}
-	if err := b.openResticRepository(ctx, repo); err != nil {
+	opened := make(chan error, 1)
+	go func() { opened <- b.openResticRepository(ctx, repo, password) }()
+	finish, err := b.startReading(ctx)
+	finish = sync.OnceFunc(finish)
+	defer finish()
+	if err := cmp.Or(<-opened, err); err != nil {
 		return err
 	}
 	b.resticRepo.HostUploadsDirectly = first.Direct
 	b.resticRepo.OtherHostsUploadConcurrently = first.SideBySide
+	defer b.resticRepo.QueueSmallUploads(ctx)()
+	b.backgroundTasks.Go(func() { b.resticRepo.Preload(ctx) })
 	composition, err := b.readSources(ctx)
+	go finish() // The host is not needed any more.
 	if err == nil && len(composition.Folders) > 0 {
 		err = b.commitSnapshot(ctx, first.ID, composition)
 	}
@@ -177,12 +195,16 @@ func (b *snapshotBatch) readAndCommitSnapshot(ctx context.Context, first ports.D
 	return err
 }
 
+// storedResticPassword returns the password that the host keeps for the repository, or "".
+func (b *snapshotBatch) storedResticPassword(ctx context.Context, repo *repository.Repository) (string, error) {
+	return b.host.EnsureResticPassword(ctx, b.machineID, repo.HostPasswordFileName(b.node), "")
+}
+
 // openResticRepository opens the node's restic repository with the password that is stored on the host, and loads the
 // earlier backups. If the host has no password yet, it stores a new one there.
-func (b *snapshotBatch) openResticRepository(ctx context.Context, repo *repository.Repository) error {
-	name := repo.HostPasswordFileName(b.node)
-	password, err := b.host.EnsureResticPassword(ctx, b.machineID, name, "")
-	if err == nil && password == "" {
+func (b *snapshotBatch) openResticRepository(ctx context.Context, repo *repository.Repository, password string) (err error) {
+	if password == "" {
+		name := repo.HostPasswordFileName(b.node)
 		names := append([]string{b.node}, b.access.ReplacedNodeNames(b.node)...)
 		password, err = b.host.EnsureResticPassword(ctx, b.machineID, name, repo.ReuseOrCreateResticPassword(ctx, names...))
 	}
@@ -198,11 +220,6 @@ func (b *snapshotBatch) openResticRepository(ctx context.Context, repo *reposito
 // readSources performs every step that needs the host: it reads the sources, and makes their copies consistent. It
 // returns the description of the snapshot to compose.
 func (b *snapshotBatch) readSources(ctx context.Context) (c *restic.Composition, err error) {
-	finish, err := b.startReading(ctx)
-	defer finish()
-	if err != nil {
-		return nil, err
-	}
 	b.spoolBytesLeft = min(maxStreamBytesSpooledOnHost, (b.helper.freeBytes-changes.ReservedFreeBytes)/4)
 	b.prepareAllItems(ctx)
 	for _, it := range b.itemsWithoutError() {
@@ -253,6 +270,7 @@ func (b *snapshotBatch) startReading(ctx context.Context) (finish func(), err er
 		b.backgroundTasks.Go(func() { _, _ = b.listDatabaseServers() })
 	}
 	b.helper, err = startHelper(ctx, b.host, b.machineID, b.helperPath)
+	b.runningHelper = b.helper
 	return func() {
 		if b.helper != nil {
 			b.helper.close()
@@ -265,28 +283,52 @@ func (b *snapshotBatch) startReading(ctx context.Context) (finish func(), err er
 // prepareAllItems prepares every item for the snapshot. If the disk has enough free space, the Docker daemon saves the
 // images while the databases are being copied.
 func (b *snapshotBatch) prepareAllItems(ctx context.Context) {
-	add := func(it *batchItem) {
+	add := func(ctx context.Context, it *batchItem) {
 		k, err := kindOf(it.req.Source)
 		if it.err = err; err == nil {
 			it.err = k.addToBatch(ctx, b, it)
 		}
 	}
-	isImage := func(it *batchItem) bool { return it.req.Source.Kind == state.DataImage }
-	images, others := lists.Filter(b.items, isImage), slices.DeleteFunc(slices.Clone(b.items), isImage)
-	parallel.Each(images, maxConcurrentSources, add)
+	var images, slow, plain []*batchItem
+	rank := map[*batchItem]int{}
+	for _, it := range b.items {
+		kind := it.req.Source.Kind
+		rank[it] = preparationRank(b.earlierBackups.LastCopy(it.req.Source.ID()))
+		it.waitsOnHost = rank[it] == plainRank && (kind == state.DataVolume || kind == state.DataDirectory)
+		switch {
+		case kind == state.DataImage:
+			images = append(images, it)
+		case it.waitsOnHost:
+			plain = append(plain, it)
+		default:
+			slow = append(slow, it)
+		}
+	}
+	slices.SortStableFunc(slow, func(x, y *batchItem) int { return rank[x] - rank[y] })
+	b.databaseSlots = make(chan struct{}, maxConcurrentSources)
+	var preparing sync.WaitGroup
+	preparing.Go(func() { parallel.Each(slow, maxConcurrentSources, func(it *batchItem) { add(ctx, it) }) })
+	preparing.Go(func() { parallel.Each(plain, parallel.Unlimited, func(it *batchItem) { add(ctx, it) }) })
+	inOneRoundTrip(ctx, images, add)
 	images = lists.Filter(images, func(it *batchItem) bool { return it.err == nil && it.imageNotYetBackedUp != nil })
 	save := sync.OnceValue(func() map[string]imagetar.Archive { return b.saveFittingImagesTogether(ctx, images) })
 	if b.imagesFitTenthOfFreeSpace(images) {
 		go save()
 	}
-	rank := map[*batchItem]int{}
-	for _, it := range others {
-		rank[it] = preparationRank(b.earlierBackups.LastCopy(it.req.Source.ID()))
-	}
-	slices.SortStableFunc(others, func(x, y *batchItem) int { return rank[x] - rank[y] })
-	parallel.Each(others, maxConcurrentSources, add)
+	preparing.Wait()
 	b.addNewImages(ctx, images, save())
 }
+
+// inOneRoundTrip calls inspect for each item, and sends their first Docker queries together.
+func inOneRoundTrip(ctx context.Context, items []*batchItem, inspect func(context.Context, *batchItem)) {
+	_, _ = keepalive.Map(ctx, items, func(ctx context.Context, it *batchItem) (struct{}, error) {
+		inspect(ctx, it)
+		return struct{}{}, nil
+	})
+}
+
+// plainRank is the preparationRank of a source that has only to be listed.
+const plainRank = 2
 
 // preparationRank orders sources by their last copies, so that the slowest start first and the others are prepared
 // meanwhile. A stream is written whole, a database waits for its server, and other sources are only listed.
@@ -297,7 +339,7 @@ func preparationRank(last *state.BackupData) int {
 	case last != nil && len(last.Databases) > 0:
 		return 1
 	}
-	return 2
+	return plainRank
 }
 
 // itemsWithoutError returns the items that have not failed.
@@ -342,7 +384,7 @@ func (b *snapshotBatch) startTrackingChanges(
 	d.TakenAt = b.access.Now().UTC()
 	a, err := b.helper.call(ctx, helperRequest{Observe: &observeRequest{
 		Folder: it.snapshotFolder.Name, Source: files, MayShrink: it.req.MayShrinkFiles, Owned: d.Owned,
-		IsForArchive: b.storesArchives, UndoID: it.undoID(),
+		IsForArchive: b.storesArchives, UndoID: it.undoID(), WaitsItsTurn: it.waitsOnHost,
 	}})
 	if err != nil {
 		return a.Observed, it.wrapError(err)
@@ -401,8 +443,8 @@ func (b *snapshotBatch) collectChangedFiles(ctx context.Context) (hasCopies bool
 	return hasCopies, err
 }
 
-// commitSnapshot composes the snapshot, and adds it to the backup with the given ID. Only a few nodes commit at a time,
-// because each holds its restic index in memory.
+// commitSnapshot composes the snapshot, and adds it to the backup with the given ID. Only a few nodes with a large restic
+// index commit at a time, because each holds that in memory.
 func (b *snapshotBatch) commitSnapshot(ctx context.Context, id string, c *restic.Composition) error {
 	release, err := b.acquireCommitSlot(ctx)
 	if err != nil {
@@ -437,6 +479,9 @@ func (b *snapshotBatch) commitSnapshot(ctx context.Context, id string, c *restic
 // acquireCommitSlot waits until the batch may commit, and returns the function that frees its slot. It reports progress
 // while it waits, so that the wait is not mistaken for a stall.
 func (b *snapshotBatch) acquireCommitSlot(ctx context.Context) (release func(), _ error) {
+	if b.resticRepo.HasSmallIndex(ctx) {
+		return func() {}, nil
+	}
 	for {
 		select {
 		case b.commitSlots <- struct{}{}:

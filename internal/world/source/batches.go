@@ -9,7 +9,6 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/restic"
@@ -55,7 +54,7 @@ func newItem(req ports.DataRequest) *batchItem {
 // batch, together with the sources that share its pause.
 func (r *Reader) storeBatches(ctx context.Context, items []*batchItem, rendezvous ports.Rendezvous,
 	progress func(ports.StoreProgress)) (foundDamage bool) {
-	parallel.Each(items, maxConcurrentSources, func(it *batchItem) { it.volume, it.err = r.inspectVolume(ctx, it.req) })
+	inOneRoundTrip(ctx, items, func(ctx context.Context, it *batchItem) { it.volume, it.err = r.inspectVolume(ctx, it.req) })
 	readable := lists.Filter(items, func(it *batchItem) bool { return it.err == nil })
 	batchOf := map[int]int{} // This maps a pause group's number to its batch. Batch 0 is the shared one.
 	for _, it := range readable {
@@ -71,7 +70,7 @@ func (r *Reader) storeBatches(ctx context.Context, items []*batchItem, rendezvou
 	for i, some := range batches {
 		first := some[0].req
 		b := &snapshotBatch{
-			Reader:            r,
+			Reader:            *r,
 			node:              first.Source.Node,
 			machineID:         first.Host.MachineID,
 			items:             some,

@@ -24,6 +24,9 @@ var errDatabaseToolKilled = errors.New("its container has ended, or its tools we
 func (r *Reader) execInDatabaseContainer(
 	ctx context.Context, node string, server state.LocalDatabase, e engine.ExecRequest,
 ) (stderrText string, err error) {
+	if isShort := e.Stdin == nil && !e.KeepsStdinOpen; isShort && r.runningHelper != nil {
+		return r.execThroughHelper(ctx, node, server, e)
+	}
 	var stderr HeadBuffer
 	e.Container = server.Container
 	e.User = server.User

@@ -58,6 +58,8 @@ type helperRequest struct {
 	VerifyPages *verifyPagesRequest
 	// StopBackup and CloseBackup name the folder of a source whose PostgreSQL base backup is to be stopped or closed.
 	StopBackup, CloseBackup string
+	// Exec runs a short command in a container.
+	Exec *ContainerCommand
 	// Catch keeps what has changed in the sources of an undo since they were observed.
 	Catch *undoRequest
 	// PrepareCaught returns these changes, and prepares their copies for restic. DropCaught removes them. Each is the ID of
@@ -73,6 +75,8 @@ type observeRequest struct {
 	IsForArchive bool
 	// UndoID is the ID of the undo for which the baseline is saved, or "".
 	UndoID string
+	// WaitsItsTurn lets only maxConcurrentSources such walks run at once.
+	WaitsItsTurn bool
 }
 
 type spoolRequest struct {
@@ -85,6 +89,8 @@ type changeCheckRequest struct {
 	Folders []string
 	// SetsAside asks for copies of the changed files. IsPaused reports that all of their writers are paused.
 	SetsAside, IsPaused bool
+	// IsFirstAttempt makes the helper wait for other such requests, and check once more after it has copied anything.
+	IsFirstAttempt bool
 	// Limit is how long the copying may take.
 	Limit time.Duration
 	// Mounted locates the SQLite files that are mounted on their own, by source folder.
@@ -143,6 +149,8 @@ type helperResponse struct {
 	IsCaught, HasChanges bool
 	Caught               map[string]changeCheckResult
 
+	Output *ContainerOutput // Output answers Exec.
+
 	HasStartedBackup bool
 	WALBase          *state.WALBase // WALBase answers StopBackup.
 	Pages            *verifyPagesProgress
@@ -185,6 +193,8 @@ type changeCheckResult struct {
 	Changes          []changes.Entry
 	RootName         string // RootName is the name of the source's directory. Only caught changes have it.
 }
+
+func (a changeCheckResult) isMoving() bool { return !a.IsStill && !a.hasFailed() }
 
 func (a changeCheckResult) hasFailed() bool { return a.IsTooSlow || a.Error != "" || a.CopyError != "" }
 

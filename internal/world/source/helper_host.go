@@ -38,6 +38,9 @@ type helperServer struct {
 	newAccess func(*host.Pool) ClusterAccess
 	workDir   string
 	pauseMu   sync.Mutex // pauseMu is locked while containers are paused.
+	// firstAttemptMu is locked during a first attempt to copy changes, so that no other one uses up its time.
+	firstAttemptMu sync.Mutex
+	walkSlots      chan struct{} // walkSlots limits the first walks that wait their turn.
 
 	mu sync.Mutex
 	// trackedSourcesByFolder holds the observed volumes and directories, by source folder.
@@ -70,6 +73,7 @@ func RunReadHelper(doors func(*host.Pool) ClusterAccess, stateDir string, stdin 
 	h := &helperServer{
 		newAccess:              doors,
 		workDir:                dir,
+		walkSlots:              make(chan struct{}, maxConcurrentSources),
 		trackedSourcesByFolder: map[string]*trackedSource{},
 		streamPathByFolder:     map[string]string{},
 		heldPausesByNumber:     map[int]crossNodePauseSignals{},
@@ -158,6 +162,10 @@ func (h *helperServer) handleRequest(ctx context.Context, q helperRequest) (a he
 		debug.FreeOSMemory() // Leave the memory to restic, which runs next.
 	case q.Locate != nil:
 		a.Located = lists.Map(q.Locate, h.locateUnreadFile)
+	case q.Exec != nil:
+		a.Output, err = q.Exec.Run(ctx, h.newAccess)
+	case q.Settle != nil && q.Settle.IsFirstAttempt:
+		a.Trees = h.copyChangesAndRecheck(ctx, *q.Settle)
 	case q.Settle != nil:
 		a.Trees = h.checkForChanges(ctx, *q.Settle)
 	case q.Pause != nil:
@@ -228,6 +236,10 @@ func (h *helperServer) trackedSource(folder string) *trackedSource {
 // startTrackingChanges records the state of a source's files, and searches the source for SQLite files and for files
 // that indicate a database.
 func (h *helperServer) startTrackingChanges(ctx context.Context, q observeRequest) (o sourceObservation, _ error) {
+	if q.WaitsItsTurn {
+		h.walkSlots <- struct{}{}
+		defer func() { <-h.walkSlots }()
+	}
 	place, err := host.ResolveLocalSource(ctx, q.Source, "/proc/self/mountinfo")
 	if err != nil {
 		return o, err
@@ -403,6 +415,17 @@ func (h *helperServer) checkForChanges(ctx context.Context, q changeCheckRequest
 	})
 }
 
+// copyChangesAndRecheck copies the changed files of running applications, and checks whether more have changed meanwhile.
+func (h *helperServer) copyChangesAndRecheck(ctx context.Context, q changeCheckRequest) []changeCheckResult {
+	h.firstAttemptMu.Lock()
+	defer h.firstAttemptMu.Unlock()
+	trees := h.checkForChanges(ctx, q)
+	if slices.ContainsFunc(trees, changeCheckResult.isMoving) {
+		h.recheckForChanges(ctx, q, trees)
+	}
+	return trees
+}
+
 // copyChangesWhilePaused pauses the requested containers, copies the sources' changed files, and unpauses the
 // containers.
 func (h *helperServer) copyChangesWhilePaused(
@@ -424,9 +447,8 @@ func (h *helperServer) copyChangesWhilePaused(
 			defer func() { p.WasHeld = h.crossNodePauseSignals(q.Hold).awaitReleaseWithinLimit(ctx, began) }()
 		}
 		trees = h.checkForChanges(ctx, q.Settle)
-		isMoving := func(a changeCheckResult) bool { return !a.IsStill && !a.hasFailed() }
 		// Some writers are still running, so only another comparison can show that nothing changed during the copy.
-		if !q.Settle.IsPaused && slices.ContainsFunc(trees, isMoving) {
+		if !q.Settle.IsPaused && slices.ContainsFunc(trees, changeCheckResult.isMoving) {
 			h.recheckForChanges(ctx, q.Settle, trees)
 		}
 	})

@@ -140,6 +140,10 @@ func (filesKind) addToBatch(ctx context.Context, b *snapshotBatch, it *batchItem
 	if err != nil || !shouldDetectAndCopyDatabases(it.req) {
 		return err
 	}
+	if it.waitsOnHost {
+		b.databaseSlots <- struct{}{}
+		defer func() { <-b.databaseSlots }()
+	}
 	servers := b.listDatabaseServers
 	find := func() ([]foundDatabase, bool, error) {
 		found, err := servers()

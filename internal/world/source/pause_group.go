@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/engine"
@@ -38,7 +40,7 @@ func (it *batchItem) maxPause() time.Duration {
 }
 
 // makeCopiesConsistent makes a point-in-time copy of each volume and directory that needs one, except the items in
-// done. It handles one pause group at a time, so that no pause waits for another. For the other sources it only records
+// done. It pauses one group at a time, so that no pause waits for another. For the other sources it only records
 // which files have changed.
 func (b *snapshotBatch) makeCopiesConsistent(ctx context.Context, done []*batchItem) {
 	groups := map[int][]*batchItem{}
@@ -53,14 +55,25 @@ func (b *snapshotBatch) makeCopiesConsistent(ctx context.Context, done []*batchI
 			live = append(live, it)
 		}
 	}
-	for _, number := range slices.Sorted(maps.Keys(groups)) {
-		m := &pauseGroup{snapshotBatch: b, remainingItems: groups[number]}
-		m.makeConsistent(ctx)
+	all := lists.Map(slices.Sorted(maps.Keys(groups)), func(number int) *pauseGroup {
+		return &pauseGroup{snapshotBatch: b, remainingItems: groups[number]}
+	})
+	var checking sync.WaitGroup
+	// The next backup has to know which files have changed.
+	checking.Go(func() {
+		(&pauseGroup{snapshotBatch: b, remainingItems: live}).checkForChanges(ctx, changeCheckRequest{})
+	})
+	parallel.Each(all, parallel.Unlimited, func(m *pauseGroup) {
+		m.checkForChanges(ctx, changeCheckRequest{SetsAside: true, IsFirstAttempt: true, Limit: m.maxPause()})
+	})
+	checking.Wait()
+	for _, m := range all {
+		if len(m.itemsStillChanging) > 0 {
+			m.makeConsistent(ctx, len(all) > 1)
+		}
 	}
 	busy := lists.Filter(b.fileByFileItems(), func(it *batchItem) bool { return it.result.Data.Busy })
 	b.treatChangedStoresAsDatabases(ctx, busy)
-	// The next backup has to know which files have changed.
-	(&pauseGroup{snapshotBatch: b, remainingItems: live}).checkForChanges(ctx, changeCheckRequest{})
 	for _, it := range live {
 		if it.req.AwaitsCatch && it.hasChangedSinceFirstWalk {
 			it.result.Data.Consistency = state.DataLive
@@ -90,11 +103,11 @@ func (m *pauseGroup) maxPause() time.Duration {
 	return slices.Min(lists.Map(m.remainingItems, (*batchItem).maxPause))
 }
 
-// makeConsistent makes a point-in-time copy of the group's sources, and pauses their containers only if the files keep
-// changing. It marks the sources for which that fails.
-func (m *pauseGroup) makeConsistent(ctx context.Context) {
+// makeConsistent makes a point-in-time copy of a group whose files keep changing, by pausing its containers. It marks the
+// sources for which that fails. A group that has waited for others first copies the changes since, to keep its pause short.
+func (m *pauseGroup) makeConsistent(ctx context.Context, hasWaited bool) {
 	copyRequest := changeCheckRequest{SetsAside: true, Limit: m.maxPause()}
-	if m.checkForChanges(ctx, copyRequest) || m.checkForChanges(ctx, changeCheckRequest{}) {
+	if hasWaited && m.checkForChanges(ctx, copyRequest) {
 		return
 	}
 	m.treatChangedStoresAsDatabases(ctx, m.remainingItems)

@@ -38,6 +38,8 @@ type Reader struct {
 	access ClusterAccess
 	// commitSlots is a semaphore that limits how many batches compose and check a snapshot at once.
 	commitSlots chan struct{}
+	// runningHelper is the helper on the node of a batch, in that batch's copy of the Reader. Otherwise it is nil.
+	runningHelper *helperClient
 }
 
 // New returns a Reader. It makes no connection.

@@ -62,7 +62,7 @@ func (r *Reader) StoreCaughtChanges(
 	ctx context.Context, u ports.UndoOnHost, repositoryName, newID string, stored []ports.StoredData,
 	progress func(ports.StoreProgress),
 ) (_ []ports.StoredData, err error) {
-	b := &snapshotBatch{Reader: r, node: u.Node, machineID: u.MachineID, progress: progress, readingDone: make(chan struct{})}
+	b := &snapshotBatch{Reader: *r, node: u.Node, machineID: u.MachineID, progress: progress, readingDone: make(chan struct{})}
 	if b.host, err = r.access.Host(u.Node); err != nil {
 		return nil, err
 	}
@@ -77,12 +77,19 @@ func (r *Reader) StoreCaughtChanges(
 	b.helper, _ = launchHelper(ctx, b.host, b.machineID, b.helperPath)
 	defer b.helper.close()
 	opened := make(chan error, 1)
-	go func() { opened <- b.openResticRepository(ctx, repo) }()
+	go func() {
+		password, err := b.storedResticPassword(ctx, repo)
+		if err == nil {
+			err = b.openResticRepository(ctx, repo, password)
+		}
+		opened <- err
+	}()
 	a, err := b.helper.call(ctx, helperRequest{PrepareCaught: u.BackupID})
 	if err := errors.Join(err, <-opened); err != nil {
 		return nil, err
 	}
 	b.helper.workDir = a.Dir
+	defer b.resticRepo.QueueSmallUploads(ctx)()
 	c := &restic.Composition{Host: b.node, Time: r.access.Now().UTC()}
 	hasCopies := false
 	for _, s := range stored {

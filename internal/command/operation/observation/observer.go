@@ -104,7 +104,7 @@ func (o *Observer) observeRepositories(ctx context.Context, listsWAL bool) []sta
 
 // readSources decrypts the list of a backup's sources.
 func (o *Observer) readSources(ctx context.Context, r schema.Repository, backupID string) ([]state.BackupData, error) {
-	repo, err := o.ws.OpenRepository(ctx, r)
+	repo, err := o.ws.OpenObservedRepository(ctx, r)
 	if err != nil {
 		return nil, err
 	}

@@ -69,7 +69,7 @@ func addTableNames(ctx context.Context, ws *workspace.Workspace, st *state.State
 	if b == nil || declared == nil {
 		return false
 	}
-	repo, err := ws.OpenRepository(ctx, *declared)
+	repo, err := ws.OpenObservedRepository(ctx, *declared)
 	if err != nil {
 		return false
 	}

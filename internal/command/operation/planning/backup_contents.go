@@ -61,7 +61,7 @@ func (b *builder) canDecrypt(ref workspace.BackupRef, backup *state.Backup) bool
 }
 
 func (b *builder) decrypt(ctx context.Context, ref workspace.BackupRef, backup state.Backup) (*state.Opening, []state.Spec) {
-	repo, err := b.ws.OpenRepository(ctx, *b.ws.Config().Repository(ref.Repository))
+	repo, err := b.ws.OpenObservedRepository(ctx, *b.ws.Config().Repository(ref.Repository))
 	if err != nil {
 		return &state.Opening{Problem: &state.Problem{Text: err.Error()}}, nil
 	}
@@ -227,7 +227,7 @@ func (b *builder) findRequestedFilesInBackup(ctx context.Context, p *document.Pl
 func CountAndSizeSelectedFiles(
 	ctx context.Context, ws *workspace.Workspace, ref workspace.BackupRef, source string, choice *archive.Selection,
 ) error {
-	repo, err := ws.OpenRepository(ctx, *ws.Config().Repository(ref.Repository))
+	repo, err := ws.OpenObservedRepository(ctx, *ws.Config().Repository(ref.Repository))
 	if err != nil {
 		return err
 	}

@@ -71,6 +71,13 @@ func (w *Workspace) OpenRepository(ctx context.Context, r schema.Repository) (*r
 	return repository.Open(ctx, w.RepositoryOptions(w.config, r, w.JournalRoot()))
 }
 
+// OpenObservedRepository opens a declared repository for reading a backup that an observation has just listed.
+func (w *Workspace) OpenObservedRepository(ctx context.Context, r schema.Repository) (*repository.Repository, error) {
+	options := w.RepositoryOptions(w.config, r, w.JournalRoot())
+	options.Reuse = repository.ReuseAnswers
+	return repository.Open(ctx, options)
+}
+
 // OpenRepositories loads the configuration, and opens the repository that only names, or all of them for "". into names
 // the repository in which a backup will be stored, and may be "".
 func (w *Workspace) OpenRepositories(ctx context.Context, only, into string) (catalog.Catalog, error) {

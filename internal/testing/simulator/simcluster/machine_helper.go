@@ -30,6 +30,7 @@ type helperRequest struct {
 	Settle  *struct{ Folders []string }
 	Changes []string
 	Archive *struct{ Folder string }
+	Exec    *source.ContainerCommand
 	Catch   *undoRequest
 
 	PrepareCaught, DropCaught string
@@ -49,6 +50,7 @@ type helperResponse struct {
 	Observed observation
 	Trees    []observation
 	Chunk    archiveChunk
+	Output   *source.ContainerOutput
 
 	IsCaught, HasChanges bool
 	Caught               map[string]observation
@@ -87,7 +89,10 @@ func (l *login) RunReadHelper(ctx context.Context, _, _ string, stdin io.Reader,
 			break
 		}
 		answer := func(m *machine) error { response = l.answerHelper(m, q, observed); return nil }
-		if q.Archive != nil { // Scripts name the reading of a full archive alike, whoever writes it.
+		if q.Exec != nil {
+			access := func(*host.Pool) source.ClusterAccess { return helperAccess{ctx: ctx, login: l} }
+			response = helperResponse{ID: q.ID, Output: mustGet(q.Exec.Run(ctx, access))}
+		} else if q.Archive != nil { // Scripts name the reading of a full archive alike, whoever writes it.
 			if err := l.do(ctx, "OpenSource", answer); err != nil {
 				response = helperResponse{ID: q.ID, Error: err.Error()}
 			}

@@ -24,12 +24,12 @@ import (
 // Find returns the manifest of the backup id in the repository with the given name. It returns false if the manifest is
 // missing, invalid or has a problem.
 func (reader *Reader) Find(ctx context.Context, name, id string) (state.Backup, bool, error) {
-	repo, err := reader.Reach.OpenRepository(ctx, name)
+	repo, err := reader.Reach.OpenRepositoryWithView(ctx, name)
 	if err != nil {
 		return state.Backup{}, false, err
 	}
 	defer repo.Close()
-	b, err := repo.GetBackup(ctx, id)
+	b, err := repo.GetBackupIfListed(ctx, id)
 	switch {
 	case errors.Is(err, repoerr.ErrNotFound), errors.Is(err, repoerr.ErrManifest):
 		return state.Backup{}, false, nil
@@ -50,7 +50,7 @@ func (reader *Reader) FetchSwarmDirectory(
 		return filepath.Join(copied.ExtractedDir, "swarm"), err
 	}
 	repo, err := reader.Reach.OpenRepositoryWith(ctx, op.Repository, func(o *repository.Options) {
-		o.Salvage = reader.Reach.Salvage
+		o.Salvage, o.Reuse = reader.Reach.Salvage, repository.ReuseAnswers
 		o.Reads = func(n int64) { progress(ports.StoreProgress{Stage: "fetch", Bytes: n}) }
 	})
 	if err != nil {

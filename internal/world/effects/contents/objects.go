@@ -33,7 +33,7 @@ func (reader *Reader) ObjectsOf(ctx context.Context, name, id string) (*swarmobj
 	if held != nil {
 		return held, nil
 	}
-	repo, err := reader.Reach.OpenRepository(ctx, name)
+	repo, err := reader.Reach.OpenRepositoryWithView(ctx, name)
 	if err != nil {
 		return nil, err
 	}

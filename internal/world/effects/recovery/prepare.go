@@ -168,7 +168,7 @@ func (room *Effects) stage(ctx context.Context, op ports.Operation, dir string) 
 // Save stores what a held host holds as a safety copy: it satisfies no max_age,
 // and no prune of regular backups removes it.
 func (room *Effects) Save(ctx context.Context, op ports.Operation, progress func(ports.StoreProgress)) (b state.Backup, err error) {
-	repo, err := room.Reach.OpenRepository(ctx, op.Repository)
+	repo, err := room.Reach.OpenRepositoryWithView(ctx, op.Repository)
 	if err != nil {
 		return b, err
 	}

@@ -31,7 +31,7 @@ func (e *Effects) RestoreFiles(
 	}
 	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
 	repo, err := e.Reach.OpenRepositoryWith(ctx, d.Repository, func(o *repository.Options) {
-		o.Reads = reads
+		o.Reads, o.Reuse = reads, repository.ReuseAnswers
 		o.Salvage = e.Reach.Salvage
 	})
 	if err != nil {

@@ -34,7 +34,7 @@ func (e *Effects) UnpackTogether(
 		return nil, err
 	}
 	repo, err := e.Reach.OpenRepositoryWith(ctx, list[0].Repository, func(o *repository.Options) {
-		o.Cache = &e.Reach.Cache
+		o.Cache, o.Reuse = &e.Reach.Cache, repository.ReuseAnswers
 	})
 	if err != nil {
 		return nil, err

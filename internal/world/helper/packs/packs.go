@@ -1,6 +1,6 @@
-// Package packs serves a repository to a host's restic during a restore, by forwarding each request to requeen. For a
-// large range of a pack file, requeen may answer with a signed URL, and the host then fetches that range directly from
-// the storage.
+// Package packs serves a repository to a host's restic, and saves it round trips to requeen. It answers restic's first
+// requests from one response, keeps its locks, and sends its small files together. For a large range of a pack file,
+// requeen may answer with a signed URL, and the host then fetches that range directly from the storage.
 package packs
 
 import (
@@ -32,8 +32,8 @@ const (
 )
 
 // RunRestic runs restic against the repository that requeen serves at the other end of conn. If conn closes, restic is
-// killed.
-func RunRestic(ctx context.Context, conn io.ReadWriter, output io.Writer, restic string, args ...string) error {
+// killed. input may be nil.
+func RunRestic(ctx context.Context, conn io.ReadWriter, input io.Reader, output io.Writer, restic string, args ...string) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
@@ -41,6 +41,7 @@ func RunRestic(ctx context.Context, conn io.ReadWriter, output io.Writer, restic
 		return err
 	}
 	p := newProxy(&pipeConn{ReadWriter: conn, cancel: end}, rand.Text())
+	p.fetchOpening(ctx)
 	web := &http.Server{Handler: p, ReadHeaderTimeout: time.Minute, ErrorLog: discardLogger}
 	go func() { _ = web.Serve(listener) }() // Serve returns when the server is closed.
 	defer func() { _ = web.Close() }()
@@ -48,7 +49,7 @@ func RunRestic(ctx context.Context, conn io.ReadWriter, output io.Writer, restic
 	cmd := exec.CommandContext(ctx, restic, args...)
 	repository := fmt.Sprintf("RESTIC_REPOSITORY=rest:http://requeen:%s@%s/", p.resticAuthPassword, listener.Addr())
 	cmd.Env = append(os.Environ(), repository)
-	cmd.Stdout, cmd.Stderr = output, output
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, output, output
 	cmd.WaitDelay = time.Second
 	cmd.SysProcAttr = killWithParentAttributes()
 	runtime.LockOSThread() // Linux sends Pdeathsig when the thread that started restic exits.

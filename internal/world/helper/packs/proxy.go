@@ -11,6 +11,7 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +26,7 @@ const (
 	// from requeen.
 	http2StreamWindowBytes = 4<<20 - 1
 	bufferSize             = 256 << 10
+	requeenURL             = "http://requeen"
 )
 
 // discardLogger discards the HTTP server's messages about closed connections, because restic's own error gives the
@@ -33,8 +35,7 @@ var discardLogger = log.New(io.Discard, "", 0)
 
 var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
-// proxy is the local HTTP handler that answers restic's read requests, with data from requeen or directly from the
-// storage.
+// proxy is the local HTTP handler that answers restic's requests, by itself, through requeen or from the storage.
 type proxy struct {
 	resticAuthPassword string // resticAuthPassword is restic's password for the proxy, which keeps the host's other users out.
 	requeenTransport   *http.Transport
@@ -45,6 +46,10 @@ type proxy struct {
 	hasSignedURLFailed atomic.Bool
 	// unreportedBytes counts the bytes from signed URLs that requeen does not know of yet.
 	unreportedBytes atomic.Int64
+
+	opening openingAnswers
+	locks   Locks
+	held    heldUploads
 }
 
 func newProxy(conn *pipeConn, secret string) *proxy {
@@ -68,14 +73,33 @@ func newProxy(conn *pipeConn, secret string) *proxy {
 
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, secret, _ := r.BasicAuth()
-	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
-	if !isRead || subtle.ConstantTimeCompare([]byte(secret), []byte(p.resticAuthPassword)) != 1 {
+	lockID, isLock := strings.CutPrefix(r.URL.Path, "/locks/")
+	var err error
+	switch {
+	case subtle.ConstantTimeCompare([]byte(secret), []byte(p.resticAuthPassword)) != 1:
 		w.WriteHeader(http.StatusForbidden)
-		return
+	case isLock:
+		p.locks.Serve(w, r, lockID)
+	case r.Method == http.MethodPost:
+		err = p.upload(w, r)
+	case r.Method != http.MethodGet && r.Method != http.MethodHead:
+		w.WriteHeader(http.StatusForbidden)
+	case !p.opening.serve(w, r):
+		if err = p.sendHeld(r.Context()); err == nil {
+			err = p.respond(w, r)
+		}
 	}
-	if p.respond(w, r) != nil {
+	if err != nil {
 		panic(http.ErrAbortHandler) // Part of the response may already have been sent.
 	}
+}
+
+func (p *proxy) sendToRequeen(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
+	q, err := http.NewRequestWithContext(ctx, method, requeenURL+path, body)
+	if err != nil {
+		return nil, err
+	}
+	return p.requeenTransport.RoundTrip(q)
 }
 
 // respond writes the response to one of restic's requests. If requeen redirects to a signed URL, respond downloads the
@@ -120,7 +144,7 @@ func formatRangeHeader(first, last int64) string { return fmt.Sprintf("bytes=%d-
 // forwardToRequeen forwards one of restic's requests to requeen, with the given Range header. If acceptsSignedURL is
 // set, requeen may answer with a signed URL.
 func (p *proxy) forwardToRequeen(r *http.Request, rangeHeader string, acceptsSignedURL bool) (*http.Response, error) {
-	q, err := http.NewRequestWithContext(r.Context(), r.Method, "http://requeen"+r.URL.EscapedPath(), nil)
+	q, err := http.NewRequestWithContext(r.Context(), r.Method, requeenURL+r.URL.EscapedPath(), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -204,11 +228,7 @@ func (p *proxy) certificateAuthorities(ctx context.Context) *x509.CertPool {
 	if err != nil {
 		pool = x509.NewCertPool()
 	}
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://requeen"+CACertificatesEndpoint, nil)
-	if err != nil {
-		return pool
-	}
-	if answer, err := p.requeenTransport.RoundTrip(q); err == nil {
+	if answer, err := p.sendToRequeen(ctx, http.MethodGet, CACertificatesEndpoint, nil); err == nil {
 		// If the certificates can't be read, the signed URL fails, and requeen sends the data itself.
 		bundle, _ := io.ReadAll(answer.Body)
 		_ = answer.Body.Close()
@@ -241,12 +261,8 @@ func (p *proxy) reportFetchedBytes(ctx context.Context) {
 	if bytes == 0 {
 		return
 	}
-	url := fmt.Sprintf("http://requeen%s?bytes=%d", ProgressReportEndpoint, bytes)
-	q, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
-	if err != nil {
-		return
-	}
-	if answer, err := p.requeenTransport.RoundTrip(q); err == nil {
+	report := fmt.Sprintf("%s?bytes=%d", ProgressReportEndpoint, bytes)
+	if answer, err := p.sendToRequeen(ctx, http.MethodPost, report, nil); err == nil {
 		_ = answer.Body.Close()
 	}
 }

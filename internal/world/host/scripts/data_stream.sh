@@ -4,9 +4,10 @@
 guard_machine "$1"
 restic_session "$2" "$3"
 IFS= read -r order <&3 || refuse 101 "no order has arrived for the helper"
+helper=$5
 yield_to_applications
 (
 	unset RESTIC_PASSWORD
 	exec 3<&- 4>&-
-	printf '%s\n' "$order" | "$5" host-helper stream
+	printf '%s\n' "$order" | "$helper" host-helper stream
 ) | run_restic backup --json --host="$4" --stdin --stdin-filename="$6"

@@ -58,8 +58,9 @@ run_restic() { # ARGUMENT…; once in a session
 		run_directly "$@"
 		return
 	fi
-	if [ "$1" = restore ] && [ -n "$helper" ]; then # it can fetch packs by signed links
-		"$helper" host-helper packs "$restic" --cache-dir="$restic_cache" --cleanup-cache "$@" <&3 >&4 3<&- 4>&-
+	if [ -n "$helper" ]; then # it saves round trips, and can fetch packs by signed links
+		RESTIC_PROGRESS_FPS=1 "$helper" host-helper packs "$restic" ${restic_connections:+"--option=rest.connections=$restic_connections"} \
+			--cache-dir="$restic_cache" --cleanup-cache "$@" 5<&0 <&3 >&4 3<&- 4>&-
 		return
 	fi
 	RESTIC_PROGRESS_FPS=1 "$restic" --option=rclone.program=sh --option=rclone.args=-c ${restic_connections:+"--option=rclone.connections=$restic_connections"} \
