@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/volume"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
@@ -41,7 +42,21 @@ func (c *Client) clusterVolumes(ctx context.Context) (list []swarmobjects.Cluste
 // Objects are what Specs tells of. The listings are not one transaction.
 func (c *Client) Objects(ctx context.Context) (*swarmobjects.Objects, error) {
 	o := &swarmobjects.Objects{Predefined: map[string]string{}, Swap: map[string]swarmobjects.Swap{}}
-	services, err := read[[]whole[swarm.Service]](ctx, c, "list services", "/services", nil)
+	var services []whole[swarm.Service]
+	var networks []network.Summary
+	err := keepalive.Pipeline(ctx,
+		func(ctx context.Context) (err error) {
+			services, err = read[[]whole[swarm.Service]](ctx, c, "list services", "/services", nil)
+			return err
+		},
+		callInto(&o.Secrets, c, "list secrets", c.api.SecretList, swarm.SecretListOptions{}),
+		callInto(&o.Configs, c, "list configs", c.api.ConfigList, swarm.ConfigListOptions{}),
+		callInto(&o.Nodes, c, "list nodes", c.api.NodeList, swarm.NodeListOptions{}),
+		func(ctx context.Context) (err error) {
+			networks, err = c.swarmNetworks(ctx)
+			return err
+		},
+	)
 	if err != nil {
 		return nil, err
 	}
@@ -51,28 +66,15 @@ func (c *Client) Objects(ctx context.Context) (*swarmobjects.Objects, error) {
 			return nil, &Error{Call: "list services", Cause: err}
 		}
 	}
-	if o.Secrets, err = callWith(ctx, c, "list secrets", c.api.SecretList, swarm.SecretListOptions{}); err != nil {
-		return nil, err
-	}
-	if o.Configs, err = callWith(ctx, c, "list configs", c.api.ConfigList, swarm.ConfigListOptions{}); err != nil {
-		return nil, err
-	}
-	if o.Nodes, err = callWith(ctx, c, "list nodes", c.api.NodeList, swarm.NodeListOptions{}); err != nil {
-		return nil, err
-	}
-	if err := c.networkObjects(ctx, o); err != nil {
+	if err := c.networkObjects(ctx, o, networks); err != nil {
 		return nil, err
 	}
 	return o, nil
 }
 
-// networkObjects lists the swarm's networks, and names those of the services' that no list
+// networkObjects adds the swarm's listed networks, and names those of the services' that no list
 // has: every node has them by itself.
-func (c *Client) networkObjects(ctx context.Context, o *swarmobjects.Objects) error {
-	list, err := c.swarmNetworks(ctx)
-	if err != nil {
-		return err
-	}
+func (c *Client) networkObjects(ctx context.Context, o *swarmobjects.Objects, list []network.Summary) (err error) {
 	for _, n := range list {
 		twice := slices.ContainsFunc(o.Networks, func(other network.Inspect) bool { return other.ID == n.ID })
 		if n.Scope == "swarm" && n.Labels[predefined] != "true" && !twice { // the API may name one as the swarm's and as this engine's

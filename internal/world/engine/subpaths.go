@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
@@ -23,23 +24,26 @@ func (c *Client) addSubpathsOfSharedVolumes(ctx context.Context, list []state.Lo
 		}
 	}
 	isShared := func(m state.DataMount) bool { return m.Type == state.MountVolume && len(users[m.Source]) > 1 }
-	for _, o := range list {
-		if o.Service != "" || !slices.ContainsFunc(o.Mounts, isShared) {
-			continue
+	sharing := lists.Filter(list, func(o state.LocalContainer) bool {
+		return o.Service == "" && slices.ContainsFunc(o.Mounts, isShared)
+	})
+	inspectHostConfig := func(ctx context.Context, id string) (*container.HostConfig, error) {
+		inspected, err := c.api.ContainerInspect(ctx, id)
+		if errdefs.IsNotFound(err) {
+			return nil, nil
+		} else if err != nil {
+			return nil, err
 		}
-		inspectHostConfig := func(ctx context.Context, id string) (*container.HostConfig, error) {
-			inspected, err := c.api.ContainerInspect(ctx, id)
-			if errdefs.IsNotFound(err) {
-				return nil, nil
-			} else if err != nil {
-				return nil, err
-			}
-			return inspected.HostConfig, nil
-		}
-		found, err := callWith(ctx, c, "inspect container", inspectHostConfig, o.ID)
-		if err != nil {
-			return err
-		}
+		return inspected.HostConfig, nil
+	}
+	configs, err := keepalive.Map(ctx, sharing, func(ctx context.Context, o state.LocalContainer) (*container.HostConfig, error) {
+		return callWith(ctx, c, "inspect container", inspectHostConfig, o.ID)
+	})
+	if err != nil {
+		return err
+	}
+	for i, o := range sharing {
+		found := configs[i]
 		if found == nil { // The container was removed after it was listed.
 			continue
 		}

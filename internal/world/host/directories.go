@@ -110,19 +110,33 @@ type ListedFile struct {
 // maxListedFiles is the largest number of files in one listing. It limits the memory that a listing takes.
 const maxListedFiles = 50_000
 
-// ListFiles lists the regular files below a directory. isComplete is false if the listing failed, ran out of time or
-// reached the maximum number of files; the files found until then are still returned.
-func (h *Host) ListFiles(ctx context.Context, dir string, limit time.Duration) (files []ListedFile, isComplete bool) {
-	args := []string{strconv.FormatFloat(limit.Seconds(), 'f', 3, 64), strconv.Itoa(maxListedFiles), dir}
+// FileListing holds the regular files below a directory.
+type FileListing struct {
+	Files []ListedFile
+	// IsComplete is false if the listing has failed, run out of time or reached the maximum number of files.
+	IsComplete bool
+}
+
+// ListFiles returns a listing for each of some absolute paths. They share the time limit and the maximum number of files.
+func (h *Host) ListFiles(ctx context.Context, dirs []string, limit time.Duration) []FileListing {
+	args := append([]string{strconv.FormatFloat(limit.Seconds(), 'f', 3, 64), strconv.Itoa(maxListedFiles)}, dirs...)
 	// After an error, the output lacks the record "complete".
 	out, _ := h.Output(ctx, ssh.Command{Script: scripts.ListFiles, Args: args, Root: true})
+	listings, at := make([]FileListing, len(dirs)), 0
 	records := strings.Split(out, "\x00")
 	for _, record := range records[:len(records)-1] {
-		isComplete = record == "complete"
+		if record == "next" {
+			at++
+		}
+		if record == "next" || at >= len(dirs) {
+			continue
+		}
+		listing := &listings[at]
+		listing.IsComplete = record == "complete"
 		fields := strings.SplitN(record, " ", 3)
 		if size, err := strconv.ParseInt(fields[0], 10, 64); err == nil && len(fields) == 3 {
-			files = append(files, ListedFile{RelativePath: fields[2], Size: size, Modified: unixTime(fields[1])})
+			listing.Files = append(listing.Files, ListedFile{RelativePath: fields[2], Size: size, Modified: unixTime(fields[1])})
 		}
 	}
-	return files, isComplete
+	return listings
 }

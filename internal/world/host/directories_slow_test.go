@@ -34,11 +34,15 @@ func TestListFiles(t *testing.T) {
 	dir := d.path("listed")
 	write(t, dir+"/sub/two\nlines", "12345", 0o600)
 	write(t, dir+"/.requeen-r1.volume.pg/aside", "not listed", 0o600)
-	files, isComplete := d.host.ListFiles(t.Context(), dir, time.Minute)
-	if !isComplete || len(files) != 1 || files[0].RelativePath != "sub/two\nlines" || files[0].Size != 5 {
-		t.Errorf("got %+v, complete: %t", files, isComplete)
+	write(t, d.path("other/next"), "", 0o600)
+	got := d.host.ListFiles(t.Context(), []string{dir, d.path("missing"), d.path("other")}, time.Minute)
+	if files := got[0].Files; !got[0].IsComplete || len(files) != 1 || files[0].RelativePath != "sub/two\nlines" || files[0].Size != 5 {
+		t.Errorf("got %+v", got[0])
 	}
-	if _, isComplete := d.host.ListFiles(t.Context(), d.path("missing"), time.Minute); isComplete {
-		t.Error("a directory that can't be read counts as empty")
+	if got[1].IsComplete || len(got[1].Files) > 0 {
+		t.Errorf("a directory that can't be read is listed as %+v", got[1])
+	}
+	if !got[2].IsComplete || len(got[2].Files) != 1 {
+		t.Errorf("the directory after it is listed as %+v", got[2])
 	}
 }

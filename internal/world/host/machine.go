@@ -79,7 +79,7 @@ type Inspector interface {
 	DiskUsage(ctx context.Context, path string, limit time.Duration) int64
 	MeasureDirectories(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy
 	IdentifyDirectories(ctx context.Context, paths []string, mounts []ContainerMountSource) DirectoryIdentityReport
-	ListFiles(ctx context.Context, dir string, limit time.Duration) (files []ListedFile, isComplete bool)
+	ListFiles(ctx context.Context, dirs []string, limit time.Duration) []FileListing
 	ReadFiles(ctx context.Context, paths []string) map[string][]byte
 	Beside(ctx context.Context, machineID, place string, dirs []string) (map[string]string, error)
 	BesideEach(ctx context.Context, machineID string, places, dirs []string) (map[string]map[string]string, error)

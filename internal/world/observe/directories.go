@@ -39,6 +39,7 @@ func (l *look) observeDataDirectories(
 	identifying.Go(func() { report = l.identifyDirectories(ctx, m, wanted) })
 	withoutDatabase := l.sourceIDsWithoutTheirDatabase(ctx, m, wanted, identifiers)
 	identifying.Wait()
+	var comparisons []fileComparison
 	for _, d := range wanted {
 		identity := report.IdentityByPath[d.Path.Path]
 		if d.Path.Server != "" {
@@ -57,12 +58,36 @@ func (l *look) observeDataDirectories(
 			copies = backupEntriesThatMayContain(s, d.SourceID)
 		}
 		if len(copies) > 0 || mayBeEmptied || replacesRecordedVolume(s, h, observed) {
-			observed.Files = summarizeDirectoryFiles(ctx, m, d.Path.Path, identity.BornAt, copies)
-			observed.IsUnlisted = observed.Files == nil
+			comparisons = append(comparisons, fileComparison{index: len(list), path: d.Path.Path, copies: copies})
 		}
 		list = append(list, observed)
 	}
+	listings := listDirectories(ctx, m, lists.Map(comparisons, func(c fileComparison) string { return c.path }))
+	for i, c := range comparisons {
+		if !listings[i].IsComplete && len(listings) > 1 { // It gets the whole time and number of files.
+			listings[i] = listDirectories(ctx, m, []string{c.path})[0]
+		}
+		observed := &list[c.index]
+		observed.Files = summarizeDirectoryFiles(ctx, m, c.path, listings[i], observed.Identity.BornAt, c.copies)
+		observed.IsUnlisted, listings[i] = observed.Files == nil, host.FileListing{}
+	}
 	return list
+}
+
+// fileComparison is a directory whose files are compared with backed-up copies.
+type fileComparison struct {
+	index  int // among the host's data directories
+	path   string
+	copies []*state.BackupData
+}
+
+func listDirectories(ctx context.Context, m machine, dirs []string) []host.FileListing {
+	if len(dirs) == 0 {
+		return nil
+	}
+	call, cancel := bounded(ctx, 2*listFilesTimeout+sizeMeasurementGracePeriod)
+	defer cancel()
+	return m.ListFiles(call, dirs, listFilesTimeout)
 }
 
 // mayHaveStartedBeforeMount reports whether a task may have started before the host mounted the directory's file
@@ -216,14 +241,14 @@ func sampledFileNameHashes(copies []*state.BackupData) map[string]bool {
 	return names
 }
 
-// summarizeDirectoryFiles lists the files of dir on the host, and summarises them for a comparison with the backed-up
+// summarizeDirectoryFiles summarises the listed files of dir on the host for a comparison with the backed-up
 // copies. bornAt is the directory's creation time. It returns nil if the host can't list or read the files.
 func summarizeDirectoryFiles(
-	ctx context.Context, m machine, dir string, bornAt time.Time, copies []*state.BackupData,
+	ctx context.Context, m machine, dir string, listing host.FileListing, bornAt time.Time, copies []*state.BackupData,
 ) *state.DirectoryFiles {
 	call, cancel := bounded(ctx, 2*listFilesTimeout+sizeMeasurementGracePeriod)
 	defer cancel()
-	files, isComplete := m.ListFiles(call, dir, listFilesTimeout)
+	files, isComplete := listing.Files, listing.IsComplete
 	if !isComplete && len(files) < minFilesToUsePartialListing {
 		return nil
 	}

@@ -376,8 +376,8 @@ func (m *fakeMachine) IdentifyDirectories(context.Context, []string, []host.Cont
 	return host.DirectoryIdentityReport{}
 }
 
-func (m *fakeMachine) ListFiles(context.Context, string, time.Duration) ([]host.ListedFile, bool) {
-	return nil, false
+func (m *fakeMachine) ListFiles(_ context.Context, dirs []string, _ time.Duration) []host.FileListing {
+	return make([]host.FileListing, len(dirs))
 }
 
 func (m *fakeMachine) MeasureDirectories(context.Context, []string, time.Duration) []state.LocalCopy {

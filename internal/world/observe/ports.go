@@ -52,7 +52,7 @@ type machine interface {
 	MeasureSizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
 	MeasureDirectories(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy
 	IdentifyDirectories(ctx context.Context, paths []string, mounts []host.ContainerMountSource) host.DirectoryIdentityReport
-	ListFiles(ctx context.Context, dir string, limit time.Duration) (files []host.ListedFile, isComplete bool)
+	ListFiles(ctx context.Context, dirs []string, limit time.Duration) []host.FileListing
 	ReadFiles(ctx context.Context, paths []string) map[string][]byte
 	FindDatabases(ctx context.Context, directory string) (host.DatabaseReport, error)
 	NeedsReboot(ctx context.Context) (bool, error)

@@ -124,16 +124,21 @@ func (l *login) IdentifyDirectories(ctx context.Context, paths []string, mounts 
 	return report
 }
 
-func (l *login) ListFiles(ctx context.Context, dir string, _ time.Duration) ([]host.ListedFile, bool) {
-	files, err := ask(ctx, l, "ListFiles", func(m *machine) (files []host.ListedFile) {
-		for name, file := range m.find(dir).files() {
-			if !strings.Contains(name, asidePrefix) {
-				files = append(files, host.ListedFile{RelativePath: name, Size: int64(len(file.content)), Modified: file.modified})
+func (l *login) ListFiles(ctx context.Context, dirs []string, _ time.Duration) []host.FileListing {
+	listings := make([]host.FileListing, len(dirs))
+	_ = l.do(ctx, "ListFiles", func(m *machine) error { // after a failure no listing is complete
+		for i, dir := range dirs {
+			for name, file := range m.find(dir).files() {
+				if !strings.Contains(name, asidePrefix) {
+					listed := host.ListedFile{RelativePath: name, Size: int64(len(file.content)), Modified: file.modified}
+					listings[i].Files = append(listings[i].Files, listed)
+				}
 			}
+			listings[i].IsComplete = true
 		}
-		return files
+		return nil
 	})
-	return files, err == nil
+	return listings
 }
 
 func (l *login) ReadFiles(ctx context.Context, paths []string) map[string][]byte {

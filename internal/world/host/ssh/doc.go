@@ -5,5 +5,8 @@
 // command reads from a pipe that this process holds. However this process ends, the pipe closes and the connection ends
 // with it, so no connection is left to time out. If sshd allows too few sessions on it, a few more are opened and reused.
 //
+// A few root shells stay open on the connection, so that a command takes one round trip. Each command still runs in a
+// process of its own.
+//
 // The package never accepts a host key that is not already in ssh's known hosts.
 package ssh
