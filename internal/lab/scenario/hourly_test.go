@@ -71,7 +71,7 @@ docker service create -dq --no-resolve-image --stop-signal KILL --name app --mou
 	var first, second, third []string
 	for day := 0; day != time.Now().UTC().Day(); { // again if midnight has passed
 		day = time.Now().UTC().Day()
-		s.on("m1", "rm -rf /var/lib/requeen/schedules/*/journal/.upkeep")
+		s.on("m1", "rm -rf /var/lib/requeen/schedules/*/journal/.upkeep /var/lib/requeen/schedules/*/journal/.copies")
 		first, second, third = hour(), hour(), hour()
 	}
 	const pruning = `^DELETE .*/index/`

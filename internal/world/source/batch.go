@@ -154,7 +154,7 @@ func (it *batchItem) newRawFilesItemForMove() *batchItem {
 
 // readAndCommitSnapshot reads the batch's sources and commits their snapshot. The request first supplies the settings
 // that all sources share.
-func (b *snapshotBatch) readAndCommitSnapshot(ctx context.Context, first ports.DataRequest) (err error) {
+func (b *snapshotBatch) readAndCommitSnapshot(ctx context.Context, first ports.DataRequest, ready readyNode) (err error) {
 	if b.host, err = b.access.Host(b.node); err != nil {
 		return err
 	}
@@ -163,16 +163,9 @@ func (b *snapshotBatch) readAndCommitSnapshot(ctx context.Context, first ports.D
 		return err
 	}
 	defer func() { _ = repo.Close() }()
-	var password string
-	failures := parallel.Do(
-		func() (err error) { b.helperPath, err = b.host.EnsureHelper(ctx); return err },
-		func() (err error) { password, err = b.storedResticPassword(ctx, repo); return err },
-	)
-	if err := cmp.Or(failures...); err != nil {
-		return err
-	}
+	b.helperPath = ready.helperPath
 	opened := make(chan error, 1)
-	go func() { opened <- b.openResticRepository(ctx, repo, password) }()
+	go func() { opened <- b.openResticRepository(ctx, repo, ready.password) }()
 	finish, err := b.startReading(ctx)
 	finish = sync.OnceFunc(finish)
 	defer finish()
@@ -193,11 +186,6 @@ func (b *snapshotBatch) readAndCommitSnapshot(ctx context.Context, first ports.D
 		b.foundRepositoryDamage = b.resticRepo.CheckIfDamaged(ctx)
 	}
 	return err
-}
-
-// storedResticPassword returns the password that the host keeps for the repository, or "".
-func (b *snapshotBatch) storedResticPassword(ctx context.Context, repo *repository.Repository) (string, error) {
-	return b.host.EnsureResticPassword(ctx, b.machineID, repo.HostPasswordFileName(b.node), "")
 }
 
 // openResticRepository opens the node's restic repository with the password that is stored on the host, and loads the

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/restic"
@@ -54,7 +56,13 @@ func newItem(req ports.DataRequest) *batchItem {
 // batch, together with the sources that share its pause.
 func (r *Reader) storeBatches(ctx context.Context, items []*batchItem, rendezvous ports.Rendezvous,
 	progress func(ports.StoreProgress)) (foundDamage bool) {
+	if len(items) == 0 {
+		return false
+	}
+	prepare := sync.OnceValues(func() (readyNode, error) { return r.prepareNode(ctx, items[0].req) })
+	go func() { _, _ = prepare() }()
 	inOneRoundTrip(ctx, items, func(ctx context.Context, it *batchItem) { it.volume, it.err = r.inspectVolume(ctx, it.req) })
+	ready, unready := prepare()
 	readable := lists.Filter(items, func(it *batchItem) bool { return it.err == nil })
 	batchOf := map[int]int{} // This maps a pause group's number to its batch. Batch 0 is the shared one.
 	for _, it := range readable {
@@ -82,7 +90,10 @@ func (r *Reader) storeBatches(ctx context.Context, items []*batchItem, rendezvou
 		if i == 0 {
 			b.crossNodePauseRendezvous = rendezvous
 		}
-		err := b.readAndCommitSnapshot(ctx, first)
+		err := unready
+		if err == nil {
+			err = b.readAndCommitSnapshot(ctx, first, ready)
+		}
 		bytes = b.bytesRead
 		foundDamage = foundDamage || b.foundRepositoryDamage
 		for _, it := range some {
@@ -90,4 +101,31 @@ func (r *Reader) storeBatches(ctx context.Context, items []*batchItem, rendezvou
 		}
 	}
 	return foundDamage
+}
+
+// readyNode holds what all batches of a node need of its host.
+type readyNode struct {
+	helperPath string
+	password   string // password is the restic password that the host keeps, or "".
+}
+
+// prepareNode puts the helper on the host of a request, and meanwhile asks that host for its restic password.
+func (r *Reader) prepareNode(ctx context.Context, req ports.DataRequest) (ready readyNode, _ error) {
+	h, err := r.access.Host(req.Source.Node)
+	if err != nil {
+		return ready, err
+	}
+	repo, err := r.openRepository(ctx, req.Repository)
+	if err != nil {
+		return ready, err
+	}
+	defer func() { _ = repo.Close() }()
+	failures := parallel.Do(
+		func() (err error) { ready.helperPath, err = h.EnsureHelper(ctx); return err },
+		func() (err error) {
+			ready.password, err = h.EnsureResticPassword(ctx, req.Host.MachineID, repo.HostPasswordFileName(req.Source.Node), "")
+			return err
+		},
+	)
+	return ready, cmp.Or(failures...)
 }

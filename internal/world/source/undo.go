@@ -78,7 +78,7 @@ func (r *Reader) StoreCaughtChanges(
 	defer b.helper.close()
 	opened := make(chan error, 1)
 	go func() {
-		password, err := b.storedResticPassword(ctx, repo)
+		password, err := b.host.EnsureResticPassword(ctx, b.machineID, repo.HostPasswordFileName(b.node), "")
 		if err == nil {
 			err = b.openResticRepository(ctx, repo, password)
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // withSymlinkTargetsRecorded returns a copy of one node's requests in which each explicitly configured source records where its
@@ -18,8 +19,11 @@ func (room *Effects) withSymlinkTargetsRecorded(ctx context.Context, list []port
 	list = slices.Clone(list)
 	var sources []*state.BackupData
 	var paths []string
-	for i := range list {
-		if path := room.configuredHostPath(ctx, list[i].Source); path != "" {
+	configured, _ := keepalive.Map(ctx, list, func(ctx context.Context, req ports.DataRequest) (string, error) {
+		return room.configuredHostPath(ctx, req.Source), nil
+	})
+	for i, path := range configured {
+		if path != "" {
 			sources, paths = append(sources, &list[i].Source), append(paths, path)
 		}
 	}

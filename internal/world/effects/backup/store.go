@@ -110,7 +110,10 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 	manifest.Suspect = raftdir.Suspect(report, sinceAcceptedFork(req, earlier), req.Emptied)
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
 	manifest.Excluded, manifest.Homeless, manifest.Only, manifest.TaskImages = req.Excluded, req.Homeless, req.Only, req.TaskImages
-	manifest.Listening, manifest.AfterRestore, manifest.Undoes = listening(), req.AfterRestore, req.Undoes
+	manifest.AfterRestore, manifest.Undoes = req.AfterRestore, req.Undoes
+	if req.Drill != "" { // Otherwise the answers may arrive during the upload.
+		manifest.Listening = listening()
+	}
 	manifest.UnstoredImages = room.confirmUnstoredImages(ctx, req.UnstoredImages, copied, key, earlier)
 	if req.Quick {
 		manifest.Kind = state.KindQuick
@@ -138,6 +141,7 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 	if err := room.putObjects(ctx, writer, copied, &manifest, key, data, progress); err != nil {
 		return state.Backup{}, abort(ctx, writer, err)
 	}
+	manifest.Listening = listening()
 	stored, err := room.openAndCommit(ctx, repo, writer, manifest, key, progress)
 	if err == nil {
 		background.Wait()
