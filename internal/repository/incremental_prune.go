@@ -87,7 +87,7 @@ func (r *Repository) PruneSnapshots(ctx context.Context, wereBackupsRemoved bool
 		var aborting sync.WaitGroup
 		defer aborting.Wait()
 		aborting.Go(func() { p.abortAbandonedUploads(ctx) })
-		if store.IsCached(r.store) && r.newPruner(wereBackupsRemoved).hasNothingToDo(ctx) {
+		if !wereBackupsRemoved && store.IsCached(r.store) && r.newPruner(false).hasNothingToDo(ctx) {
 			return nil
 		}
 		return p.run(ctx)

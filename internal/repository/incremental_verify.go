@@ -245,7 +245,8 @@ func (in *NodeResticRepository) reuseIfUsable(ctx context.Context) (bool, error)
 	if hasParent {
 		asking.Go(func() { err = in.restic.VerifyKeyAndSnapshotFile(ctx, in.ParentSnapshotID) })
 	}
-	if in.repo.opts.Upkeep != "" { // A copy on the disk is found by the object's listed MD5.
+	_, listsNoMD5 := store.As[store.FileSystemStore](in.repo.store)
+	if in.repo.opts.Upkeep != "" && !listsNoMD5 { // A copy on the disk is found by the object's listed MD5.
 		asking.Go(func() { store.Relist(ctx, in.repo.store, in.restic.Prefix) })
 	}
 	marks, markErr := in.repo.uncached().resticRepository(in.resticName, "").Marks(ctx)

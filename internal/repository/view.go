@@ -22,7 +22,7 @@ type View struct {
 	manifests manifestCache
 
 	mu            sync.Mutex
-	bucketsByURL  map[string]store.Bucket
+	bucketsByURL  map[string]openedBucket
 	storagesByURL map[string]*store.View
 	copiesDay     string // the day for which the copies of other days have been deleted
 }
@@ -39,7 +39,16 @@ const (
 	ReuseAnswers
 )
 
-// sharedBucket returns the first store that was opened for a URL, with its credentials and connections. v may be nil.
+// maxBucketAge is how long a bucket's store is given to further repositories. A long command then reads the credentials
+// again, which somebody may have renewed in their file.
+const maxBucketAge = 5 * time.Minute
+
+type openedBucket struct {
+	store.Bucket
+	at time.Time
+}
+
+// sharedBucket returns the store that was recently opened for a URL, with its credentials and connections. v may be nil.
 func (v *View) sharedBucket(url string, opened store.Bucket) store.Bucket {
 	if v == nil {
 		return opened
@@ -47,12 +56,12 @@ func (v *View) sharedBucket(url string, opened store.Bucket) store.Bucket {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.bucketsByURL == nil {
-		v.bucketsByURL = map[string]store.Bucket{}
+		v.bucketsByURL = map[string]openedBucket{}
 	}
-	if v.bucketsByURL[url] == nil {
-		v.bucketsByURL[url] = opened
+	if time.Since(v.bucketsByURL[url].at).Abs() >= maxBucketAge {
+		v.bucketsByURL[url] = openedBucket{opened, time.Now().Round(0)}
 	}
-	return v.bucketsByURL[url]
+	return v.bucketsByURL[url].Bucket
 }
 
 func (v *View) storage(url string) *store.View {

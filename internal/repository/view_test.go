@@ -157,6 +157,19 @@ func TestAListingAnswersForAMinute(t *testing.T) {
 	})
 }
 
+func TestALongCommandOpensABucketAgain(t *testing.T) {
+	first, second := newMemoryStore(""), newMemoryStore("")
+	synctest.Test(t, func(t *testing.T) {
+		var view View
+		if view.sharedBucket("url", first) != first || view.sharedBucket("url", second) != first {
+			t.Error("the connections are not shared")
+		}
+		if time.Sleep(maxBucketAge); view.sharedBucket("url", second) != second {
+			t.Error("renewed credentials are not read")
+		}
+	})
+}
+
 func TestACopyIsUsedOnlyForAnUnchangedObject(t *testing.T) {
 	const key = "prod/a/manifest.json"
 	r, bucket := newBucket(t)
