@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/system"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // hostMemoryBytesPerImageHolder limits the idle containers that protect a restore's images from a prune to one per this many
@@ -32,7 +35,19 @@ func (c *Client) protectLoadedImagesFromPrune(
 	if len(missing) == 0 {
 		return nil
 	}
-	info, err := call(ctx, c, "info", c.api.Info)
+	var finding sync.WaitGroup
+	defer finding.Wait()
+	sleep = sync.OnceValues(sleep)
+	finding.Go(func() { _, _ = sleep() })
+	var info system.Info
+	var images []Image
+	err := keepalive.Pipeline(ctx, func(ctx context.Context) (err error) {
+		info, err = call(ctx, c, "info", c.api.Info)
+		return err
+	}, func(ctx context.Context) (err error) {
+		images, err = keepalive.Map(ctx, missing, c.InspectImage)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -41,10 +56,7 @@ func (c *Client) protectLoadedImagesFromPrune(
 	})
 	allowed := min(len(missing), max(0, int(info.MemTotal/hostMemoryBytesPerImageHolder)-started))
 	errs := parallel.Map(missing[:allowed], maxParallelHolderOperations, func(reference string) error {
-		found, err := c.InspectImage(ctx, reference)
-		if err != nil {
-			return err
-		}
+		found := images[slices.Index(missing, reference)]
 		if found.ID == "" {
 			return fmt.Errorf("the image %s has been removed since it was loaded", reference)
 		}

@@ -23,6 +23,7 @@ import (
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // While requeen keeps a service or container stopped, an idle holder container uses its volumes and its image, so that
@@ -301,16 +302,17 @@ func (c *Client) tryHolder(
 // options or with a driver other than "local". Mounting those anyway could keep a disk attached to this node, or block
 // on a server.
 func (c *Client) prunableVolumes(ctx context.Context, names []string) (prunable []string, _ error) {
-	for _, name := range names {
+	_, err := keepalive.Map(ctx, names, func(ctx context.Context, name string) (struct{}, error) {
 		v, err := c.api.VolumeInspect(ctx, name)
-		if err != nil && !errdefs.IsNotFound(err) {
-			return nil, err
+		if errdefs.IsNotFound(err) {
+			return struct{}{}, nil
 		}
 		if err == nil && v.Driver == "local" && len(v.Options) == 0 {
 			prunable = append(prunable, name)
 		}
-	}
-	return prunable, nil
+		return struct{}{}, err
+	})
+	return prunable, err
 }
 
 func (c *Client) createAndStartHolder(

@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // Inventory tells which objects the swarm holds, from a manager with a leader.
@@ -16,12 +17,15 @@ import (
 // holds, and the swarm no more, is in it too: the API does not tell them apart.
 func (c *Client) Inventory(ctx context.Context) (state.Inventory, error) {
 	var v state.Inventory
-	for _, list := range []func(context.Context, *state.Inventory) error{
+	listings := []func(context.Context, *state.Inventory) error{
 		c.listNodes, c.listServices, c.listSecrets, c.listConfigs, c.listNetworks,
-	} {
-		if err := list(ctx, &v); err != nil {
-			return state.Inventory{}, err
-		}
+	}
+	steps := make([]func(context.Context) error, len(listings))
+	for i, list := range listings {
+		steps[i] = func(ctx context.Context) error { return list(ctx, &v) }
+	}
+	if err := keepalive.Pipeline(ctx, steps...); err != nil {
+		return state.Inventory{}, err
 	}
 	return v, nil
 }

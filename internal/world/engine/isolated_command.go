@@ -21,6 +21,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // IsolatedCommandFilesPath is the directory in which the temporary container of a drill's command receives its files.
@@ -102,11 +103,17 @@ func (c *Client) RunIsolatedCommand(ctx context.Context, t IsolatedCommand) (int
 // runInNewContainer is RunIsolatedCommand for any purpose, which its errors name.
 func (c *Client) runInNewContainer(ctx context.Context, purpose string, t IsolatedCommand) (int, error) {
 	status, err := call(ctx, c, purpose, func(ctx context.Context) (_ int, err error) {
-		c.removeUnstartedDrillContainers(ctx)
-		if t.Name != "" {
-			if err := c.removeHolderContainer(ctx, t.Name); err != nil {
-				return 0, err
+		err = keepalive.Pipeline(ctx, func(ctx context.Context) error {
+			c.removeUnstartedDrillContainers(ctx)
+			return nil
+		}, func(ctx context.Context) error {
+			if t.Name == "" {
+				return nil
 			}
+			return c.removeHolderContainer(ctx, t.Name)
+		})
+		if err != nil {
+			return 0, err
 		}
 		name := cmp.Or(t.Name, "requeen-drill-"+strings.ToLower(rand.Text()))
 		defer func() {

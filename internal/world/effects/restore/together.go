@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/requeen/requeen/apply/ports"
@@ -14,10 +15,11 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // maxConcurrentVolumeCreates is the number of volumes that are created concurrently on one engine.
-const maxConcurrentVolumeCreates = 4
+const maxConcurrentVolumeCreates = 16
 
 func hostGuard(d ports.DataRestore) host.Guard {
 	return hostRestore(d, reach.DataLocation{}).Guard()
@@ -69,8 +71,12 @@ func (e *Effects) UnpackTogether(
 		return nil, err
 	}
 	volumes := lists.Filter(list, func(d ports.DataRestore) bool { return d.Kind == state.DataVolume })
-	e.holdVolumes(ctx, list[0], lists.Map(volumes, func(d ports.DataRestore) string { return d.Volume }))
+	var holding sync.WaitGroup
+	holding.Go(func() {
+		e.holdVolumes(ctx, list[0], lists.Map(volumes, func(d ports.DataRestore) string { return d.Volume }))
+	})
 	unpackedIDs, err := h.UnpackRestoreBatch(ctx, begun)
+	holding.Wait()
 	out := make([]ports.Unpacked, len(list))
 	for i, u := range all {
 		if slices.Contains(unpackedIDs, u.ID) {
@@ -132,16 +138,27 @@ func (e *Effects) ensurePlainLocalVolumes(
 	guard := hostGuard(list[0])
 	return isMade, e.Reach.GuardedEngine(ctx, list[0].Node, guard, func(ctx context.Context, c *engine.Client) error {
 		// Errors are ignored here, because each volume's own step reports them later.
-		parallel.Each(volumes, maxConcurrentVolumeCreates, func(i int) {
-			v, err := c.Volume(ctx, list[i].Volume)
-			isMade[i] = err == nil && v.Looked == state.Absent
-			if isMade[i] {
-				v, err = volumeOf(ctx, c, list[i], held[i])
-			}
-			if err == nil && v.Plain() {
+		found := make([]state.Volume, len(list))
+		inspect := func(some []int) {
+			_, _ = keepalive.Map(ctx, some, func(ctx context.Context, i int) (struct{}, error) {
+				found[i], _ = c.Volume(ctx, list[i].Volume)
+				return struct{}{}, nil
+			})
+		}
+		inspect(volumes)
+		missing := lists.Filter(volumes, func(i int) bool {
+			return found[i].Looked == state.Absent && !reach.HasRedactedOptions(held[i])
+		})
+		parallel.Each(missing, maxConcurrentVolumeCreates, func(i int) {
+			isMade[i] = true
+			_ = c.CreateVolume(ctx, contents.VolumeToCreateForRestore(list[i], held[i]))
+		})
+		inspect(missing)
+		for _, i := range volumes {
+			if v := found[i]; v.Looked == state.Present && v.Plain() {
 				all[i].Place = v.Mountpoint
 			}
-		})
+		}
 		return nil
 	})
 }
