@@ -142,6 +142,9 @@ type Recoverer interface {
 	// NotReady asks the source once, and names those of the operations' nodes that
 	// it does not see as ready under the node IDs that they have.
 	NotReady(ctx context.Context, ops []Operation) (names []string, err error)
+	// GuardSource holds the guard of the operation's source while changes runs. Calls of TakeOver and RemoveEntry with
+	// its context share that guard, and may be concurrent.
+	GuardSource(ctx context.Context, op Operation, changes func(context.Context)) error
 	// TakeOver gives the node's entry the labels and availability of its old
 	// entry, or the declared ones.
 	TakeOver(ctx context.Context, op Operation) error

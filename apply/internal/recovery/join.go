@@ -21,6 +21,9 @@ import (
 // probeJoined lets the host go, too: somebody may have joined it by hand while it was held, and its engine would
 // not start again after a reboot.
 func probeJoined(ctx context.Context, t *task) (bool, string, error) {
+	if t.runner.earlyEffectsByStepID[t.Step.ID] != nil {
+		return false, "", nil
+	}
 	joined, seen, err := t.runner.Recoverer.Joined(ctx, t.joinOperation())
 	if err != nil || !joined {
 		return false, seen, nil
@@ -66,15 +69,21 @@ func joinSwarm(ctx context.Context, t *task) error {
 	if _, _, err := net.SplitHostPort(op.Address); err != nil {
 		return fmt.Errorf("%s: %q is not a valid manager address: %w", t.Step.Node, op.Address, err)
 	}
-	return t.RunActionWithDeadline(ctx, "Joining the swarm", func(ctx context.Context) error { return t.runner.Recoverer.JoinSwarm(ctx, op) })
+	if t.runner.earlyEffectsByStepID[t.Step.ID] != nil {
+		return nil
+	}
+	return t.RunActionWithDeadline(ctx, "Joining the swarm", t.joinWithFollowingWorkers)
 }
 
 func waitJoined(ctx context.Context, t *task) (string, error) {
+	if early := t.takeEarlyEffect(); early != nil && early.isReady {
+		return t.Routine.Mark(early.seen), nil
+	}
 	op := t.joinOperation()
 	seen, err := t.PollWithDescription(ctx, t.Step.Node+" is in the swarm", func(ctx context.Context) (bool, string, error) {
 		call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 		defer cancel()
-		joined, text, err := t.runner.Recoverer.Joined(call, op)
+		joined, text, err := t.observeJoinWithFollowingWorkers(call)
 		if left, is := errors.AsType[*ports.NotJoinedError](err); is {
 			return false, left.Error(), t.joinsAnew(ctx, op, left)
 		}
@@ -100,15 +109,11 @@ func (t *task) joinsAnew(ctx context.Context, op ports.Operation, left *ports.No
 }
 
 func takeOver(ctx context.Context, t *task) error {
-	return t.RetryWhileSwarmBusy(ctx, "Restoring labels and availability", func(ctx context.Context) error {
-		return t.runner.Recoverer.TakeOver(ctx, t.joinOperation())
-	})
+	return t.changeEntry(ctx, "Restoring labels and availability")
 }
 
 func removeEntry(ctx context.Context, t *task) error {
-	return t.RetryWhileSwarmBusy(ctx, "Removing the old entry", func(ctx context.Context) error {
-		return t.runner.Recoverer.RemoveEntry(ctx, t.joinOperation())
-	})
+	return t.changeEntry(ctx, "Removing the old entry")
 }
 
 func rotateJoinTokens(ctx context.Context, t *task) error {

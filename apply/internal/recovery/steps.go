@@ -30,6 +30,8 @@ type Runner struct {
 
 	// fenceResultsByStepID holds, by step ID, the results of fences that ran concurrently with an earlier step.
 	fenceResultsByStepID map[int]fenceResult
+	// earlyEffectsByStepID holds the effects that were made together with an earlier step, until their own steps have run.
+	earlyEffectsByStepID map[int]*earlyEffect
 }
 
 // task holds the state of a running recovery step.

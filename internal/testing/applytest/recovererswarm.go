@@ -209,6 +209,12 @@ func (p *Process) NotReady(_ context.Context, ops []ports.Operation) (names []st
 	return names, err
 }
 
+// GuardSource only calls changes: each change is a call of its own.
+func (p *Process) GuardSource(ctx context.Context, _ ports.Operation, changes func(context.Context)) error {
+	changes(ctx)
+	return nil
+}
+
 // TakeOver puts labels back.
 func (p *Process) TakeOver(_ context.Context, op ports.Operation) error {
 	return p.w.call("TakeOver", op.Node, p.w.asksLeader)

@@ -68,7 +68,7 @@ func (p *rejoinStrategy) grow() {
 		case n.IsManager():
 			p.growManager(n)
 		case isJoinableWorkerOutsideSwarm(n):
-			p.joinNewWorker(n)
+			p.joinNewWorkersTogether(n)
 		default:
 			p.growWorker(n)
 		}

@@ -91,11 +91,9 @@ func (p *clusterReplacement) joinWorkersAndReplaceLostNodes(b *state.Backup, sto
 
 // joinNewWorkers adds the steps that join every declared worker that is not in a swarm yet.
 func (p *clusterReplacement) joinNewWorkers() {
-	for _, n := range p.Cluster.Membership.Workers() {
-		if isJoinableWorkerOutsideSwarm(n) && !p.hosts.HasJoinStep(n.Declared.Name) {
-			p.joinNewWorker(n)
-		}
-	}
+	p.joinNewWorkersTogether(lists.Filter(p.Cluster.Membership.Workers(), func(n *cluster.Node) bool {
+		return isJoinableWorkerOutsideSwarm(n) && !p.hosts.HasJoinStep(n.Declared.Name)
+	})...)
 }
 
 // isJoinableWorkerOutsideSwarm reports whether a declared worker is in no swarm, and can join one.
@@ -104,18 +102,23 @@ func isJoinableWorkerOutsideSwarm(n *cluster.Node) bool {
 	return isFree && clockAndEngineAllowJoin(n)
 }
 
-func (p *strategyBase) joinNewWorker(n *cluster.Node) {
-	p.addRecoveryStep(n, document.Fence, document.Safe, stopOrFenceEngineTimeout,
-		"%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
-	p.AddNodeStep(n, document.Step{
-		Kind:           document.Join,
-		Recovery:       p.Plan.Recovery.ID,
-		Risk:           document.Safe,
-		TimeoutSeconds: draft.Seconds(hosts.JoinTimeout),
-		Join:           &document.JoinAs{Role: schema.RoleWorker},
-		Reason: fmt.Sprintf("%s joins at %s as a new worker.",
-			n.Declared.Name, cmp.Or(p.Plan.Recovery.Address, "a manager")),
-	})
+// joinNewWorkersTogether adds all fences, and then all joins. A run carries out consecutive steps of either kind at once.
+func (p *strategyBase) joinNewWorkersTogether(workers ...*cluster.Node) {
+	for _, n := range workers {
+		p.addRecoveryStep(n, document.Fence, document.Safe, stopOrFenceEngineTimeout,
+			"%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
+	}
+	for _, n := range workers {
+		p.AddNodeStep(n, document.Step{
+			Kind:           document.Join,
+			Recovery:       p.Plan.Recovery.ID,
+			Risk:           document.Safe,
+			TimeoutSeconds: draft.Seconds(hosts.JoinTimeout),
+			Join:           &document.JoinAs{Role: schema.RoleWorker},
+			Reason: fmt.Sprintf("%s joins at %s as a new worker.",
+				n.Declared.Name, cmp.Or(p.Plan.Recovery.Address, "a manager")),
+		})
+	}
 }
 
 // clockAndEngineAllowJoin reports whether a host's clock and engine settings allow it to join a swarm. If they don't,

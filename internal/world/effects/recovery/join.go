@@ -65,11 +65,10 @@ func (room *Effects) JoinSwarm(ctx context.Context, op ports.Operation) error {
 	if err != nil {
 		return err
 	}
-	if err := h.Lift(ctx, reach.Surgery(op)); err != nil {
-		return err
-	}
+	lifted := make(chan error, 1)
+	go func() { lifted <- h.Lift(ctx, reach.Surgery(op)) }()
 	token, err := room.joinToken(ctx, op.Source, op.Role)
-	if err != nil {
+	if err := cmp.Or(<-lifted, err); err != nil {
 		return err
 	}
 	_, port, err := net.SplitHostPort(op.Address)
@@ -278,23 +277,40 @@ func unanswered(err error) error {
 	return err
 }
 
+// guardedSourceKey is the context key of the manager whose guard GuardSource holds.
+type guardedSourceKey struct{}
+
+// GuardSource holds the guard of the operation's source while changes runs.
+func (room *Effects) GuardSource(ctx context.Context, op ports.Operation, changes func(context.Context)) error {
+	return room.Reach.ChangeOnSource(ctx, op, func(ctx context.Context, _ *engine.Client) error {
+		changes(context.WithValue(ctx, guardedSourceKey{}, op.Source))
+		return nil
+	})
+}
+
+// changeOnSource is Reach.ChangeOnSource, and takes no second guard within GuardSource.
+func (room *Effects) changeOnSource(
+	ctx context.Context, op ports.Operation, change func(context.Context, *engine.Client) error,
+) error {
+	if ctx.Value(guardedSourceKey{}) == op.Source {
+		return room.Reach.OnEngineFor(ctx, op.Source, reach.SlowEngineCallTimeout, change)
+	}
+	return room.Reach.ChangeOnSource(ctx, op, change)
+}
+
 // TakeOver reads the old entry and the node's new ID, and changes the new entry.
 func (room *Effects) TakeOver(ctx context.Context, op ports.Operation) error {
 	return unanswered(room.takeOver(ctx, op))
 }
 
 func (room *Effects) takeOver(ctx context.Context, op ports.Operation) error {
-	info, err := reach.QueryEngine(ctx, room.Reach, op.Node, reach.EngineCallTimeout, (*engine.Client).Info)
-	switch {
-	case err != nil:
-		return err
-	case info.NodeID == "":
-		return fmt.Errorf("%s is not in a swarm", op.Node)
-	}
-	return room.Reach.ChangeOnSource(ctx, op, func(ctx context.Context, c *engine.Client) error {
-		nodes, err := c.Nodes(ctx)
-		if err != nil {
+	return room.changeOnSource(ctx, op, func(ctx context.Context, c *engine.Client) error {
+		info, nodes, err := room.infoAndNodes(ctx, op.Node, c)
+		switch {
+		case err != nil:
 			return err
+		case info.NodeID == "":
+			return fmt.Errorf("%s is not in a swarm", op.Node)
 		}
 		labels, availability := op.Labels, op.Availability
 		for _, n := range nodes {
@@ -320,7 +336,7 @@ func (room *Effects) takeOver(ctx context.Context, op ports.Operation) error {
 // another ID, so that nothing runs under this one. An engine that has it as a
 // manager demotes it first.
 func (room *Effects) RemoveEntry(ctx context.Context, op ports.Operation) error {
-	return unanswered(room.Reach.ChangeOnSource(ctx, op, func(ctx context.Context, c *engine.Client) error {
+	return unanswered(room.changeOnSource(ctx, op, func(ctx context.Context, c *engine.Client) error {
 		return removeEntry(ctx, c, op.Entry)
 	}))
 }

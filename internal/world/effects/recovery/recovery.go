@@ -22,6 +22,7 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 // Effects does the steps of recoveries.
@@ -179,11 +180,7 @@ func (room *Effects) Force(ctx context.Context, op ports.Operation) error {
 // Leads asks the node's own engine who leads. seen is empty while nobody does.
 func (room *Effects) Leads(ctx context.Context, op ports.Operation) (leads bool, seen string, err error) {
 	err = room.Reach.OnEngine(ctx, op.Node, func(ctx context.Context, c *engine.Client) error {
-		info, err := c.Info(ctx)
-		if err != nil {
-			return err
-		}
-		nodes, err := c.Nodes(ctx)
+		info, nodes, err := room.infoAndNodes(ctx, op.Node, c)
 		if err != nil {
 			return err
 		}
@@ -194,6 +191,24 @@ func (room *Effects) Leads(ctx context.Context, op ports.Operation) (leads bool,
 		return nil
 	})
 	return leads, seen, err
+}
+
+// infoAndNodes asks a node's engine about itself, and a manager for the swarm's nodes, in one round trip.
+func (room *Effects) infoAndNodes(
+	ctx context.Context, node string, manager *engine.Client,
+) (info state.Engine, nodes []state.SwarmNode, _ error) {
+	err := keepalive.Pipeline(ctx, func(ctx context.Context) (err error) {
+		if node == manager.Node {
+			info, err = manager.Info(ctx)
+		} else {
+			info, err = reach.QueryEngine(ctx, room.Reach, node, reach.EngineCallTimeout, (*engine.Client).Info)
+		}
+		return err
+	}, func(ctx context.Context) (err error) {
+		nodes, err = manager.Nodes(ctx)
+		return err
+	})
+	return info, nodes, err
 }
 
 // Missing compares the swarm with what was prepared, where that is still known. One that
