@@ -26,6 +26,9 @@ type Applications interface {
 
 	// SendHelper uploads requeen's helper program to a node's host.
 	SendHelper(ctx context.Context, node string) error
+	// StageImages transfers the images of a later LoadImages without tagging them, and without delaying other calls to
+	// the node. LoadImages and LoadImage send again whatever has failed.
+	StageImages(ctx context.Context, loads []ImageLoad, progress func(int, StoreProgress)) error
 	// LoadImages is like LoadImage for several images of one node and one repository, none of which replaces an
 	// existing image. After an error it returns the results of the loads that have finished. progress gets the index of
 	// the current load.

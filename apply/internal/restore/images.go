@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -138,13 +137,13 @@ func (t *task) loadImagesConcurrently(ctx context.Context, loader imageLoader, l
 		transfer := m.NewTransfer(image.Source, image)
 		defer transfer.FinishAllPartsExcept()
 		if loaded, is := t.runner.prefetchedImages[image]; is {
-			return loaded, nil
+			return loaded.ImageLoaded, nil
 		}
 		return loader(ctx, l, transfer.WrapProgress(progress))
 	}
 	load := func(l ports.ImageLoad) (ports.ImageLoaded, error) {
 		loaded, err := transferImage(l)
-		if err == nil {
+		if err == nil && !t.runner.prefetchedImages[meterPart(t.Step, l.Node)].isProtected {
 			hold(l, loaded)
 		}
 		return loaded, err
@@ -226,51 +225,39 @@ func (t *task) prefetchImages(ctx context.Context) {
 	if t.Step.ID <= t.runner.lastImagePrefetchStepID {
 		return
 	}
-	parts, loads := map[string][]meter.SourceTransferKey{}, map[string][]ports.ImageLoad{} // by node
-	for _, s := range t.Plan.Steps[t.Step.ID-1:] {
-		if s.Kind != document.LoadImage || s.Repository != t.Step.Repository || s.DataRestore.Replace {
-			break
-		}
-		t.runner.lastImagePrefetchStepID = s.ID
-		isSkipped := t.Journal.Done(s.ID) || t.Progress.ByStep[s.ID].Met || t.Progress.LeftBehind(s)
-		for _, node := range append([]string{s.Node}, s.With...) {
-			if !isSkipped && !t.IsUnreachable(node) && len(t.DetectMachineChangeOf(node)) == 0 {
-				parts[node] = append(parts[node], meterPart(s, node))
-				loads[node] = append(loads[node], t.runner.task(s).imageLoadRequest(node))
-			}
-		}
-	}
-	t.runner.prefetchedImages = map[meter.SourceTransferKey]ports.ImageLoaded{}
+	steps := imageStepsLoadedTogether(t.Plan.Steps[t.Step.ID-1:])
+	t.runner.lastImagePrefetchStepID = t.Step.ID + len(steps) - 1
+	t.runner.prefetchedImages = map[meter.SourceTransferKey]prefetchedImage{}
 	m := t.runner.progressMeter()
 	report := t.RestoreProgressReporter("images", m)
+	t.awaitStagedImages(ctx, report)
 	var mu sync.Mutex
-	parallel.Each(slices.Sorted(maps.Keys(loads)), t.runner.maxConcurrentNodes(), func(node string) {
+	parallel.Each(t.runner.imageBatches(steps), t.runner.maxConcurrentNodes(), func(b imageBatch) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		current, transfer := -1, m.NewTransfer("")
-		loaded, _ := step.WithIdleTimeout(ctx, t.Step.Timeout(),
-			func(ctx context.Context, moved func()) ([]ports.ImageLoaded, error) {
-				return t.runner.Applications.LoadImages(ctx, loads[node], func(i int, p ports.StoreProgress) {
-					mu.Lock()
-					defer mu.Unlock()
-					if i > current {
-						transfer.FinishAllPartsExcept()
-						current, transfer = i, m.NewTransfer(parts[node][i].Source, parts[node][i])
-					}
-					transfer.WrapProgress(report)(p)
-					if moved(); parts[node][i].StepID != t.Step.ID && t.IsStopRequested() {
-						cancel()
-					}
-				})
-			})
-		t.protectPrefetchedImages(ctx, loads[node], loaded)
+		var loaded []ports.ImageLoaded
+		b.transfer(ctx, m, func(ctx context.Context, progress func(int, ports.StoreProgress)) {
+			loaded, _ = t.runner.Applications.LoadImages(ctx, b.loads, progress)
+		}, func(s document.Step, p ports.StoreProgress) {
+			mu.Lock()
+			defer mu.Unlock()
+			if report(p); s.ID != t.Step.ID && t.IsStopRequested() {
+				cancel()
+			}
+		})
+		isProtected := t.protectPrefetchedImages(ctx, b.loads, loaded)
 		mu.Lock()
 		defer mu.Unlock()
-		transfer.FinishAllPartsExcept()
 		for i, l := range loaded {
-			t.runner.prefetchedImages[parts[node][i]] = l
+			t.runner.prefetchedImages[meterPart(b.steps[i], b.node)] = prefetchedImage{l, isProtected}
 		}
 	})
+}
+
+// prefetchedImage is the result of a load that an earlier step has made.
+type prefetchedImage struct {
+	ports.ImageLoaded
+	isProtected bool // a holder protects it from a prune
 }
 
 // loadedImage records the ID that an image from a backup has received on a node.

@@ -46,11 +46,12 @@ func (t *task) protectImagesFromPrune(ctx context.Context, l ports.ImageLoad, re
 	return t.runner.Services.Stopper.StartHolders(ctx, l.Node, ports.PruneProtectionRequest{RestoreID: l.RestoreID, LoadedImages: references})
 }
 
-// protectPrefetchedImages protects the images from a prune that were prefetched to one node.
-func (t *task) protectPrefetchedImages(ctx context.Context, loads []ports.ImageLoad, loaded []ports.ImageLoaded) {
+// protectPrefetchedImages protects the images from a prune that were prefetched to one node, and reports whether it
+// has succeeded. Otherwise the step of each image tries again, and reports a failure.
+func (t *task) protectPrefetchedImages(ctx context.Context, loads []ports.ImageLoad, loaded []ports.ImageLoaded) bool {
 	tags := make([]string, len(loaded))
 	for i := range loaded {
 		tags[i] = t.finalTag(loads[i], loaded[i])
 	}
-	_ = t.protectImagesFromPrune(ctx, loads[0], tags...) // the step of each image tries again, and reports a failure
+	return t.protectImagesFromPrune(ctx, loads[0], tags...) == nil
 }

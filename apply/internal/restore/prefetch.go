@@ -15,8 +15,8 @@ import (
 )
 
 // A recovery spends most of its time waiting for the swarm: for its state, for probes of the old managers, and for
-// joins. Meanwhile the new hosts prefetch their data. The data is only staged next to its empty targets, until the
-// steps that follow the probes move it into place.
+// joins. Meanwhile the new hosts prefetch their data and images. The data is only staged next to its empty targets,
+// and the images have no tags, until the steps that follow the probes put them into place.
 
 // StartHelperProgramUploads starts uploading requeen's helper program in the background, to the nodes whose data a recovery
 // restores.
@@ -44,12 +44,13 @@ func (r *Runner) StopTransfers() {
 	if r.stopHelperUploads != nil {
 		r.stopHelperUploads()
 	}
+	r.stopStagingImages()
 	r.stopUnpacking()
 }
 
-// StartPrefetchToNewHosts starts prefetching data to the new hosts of a recovery, for next and the steps after it. A joining
-// manager must receive the swarm state in time, so no data crosses a manager's network link until the last manager has
-// joined.
+// StartPrefetchToNewHosts starts prefetching data and images to the new hosts of a recovery, for next and the steps
+// after it. A joining manager must receive the swarm state in time, so nothing crosses a manager's network link until
+// the last manager has joined.
 func (r *Runner) StartPrefetchToNewHosts(ctx context.Context, next document.Step) {
 	bringsSwarm := next.OfRecovery() && r.Plan.Recovery.MakesCluster() && r.Plan.Move == nil
 	if !bringsSwarm || r.Journal.Done(next.ID) {
@@ -59,9 +60,6 @@ func (r *Runner) StartPrefetchToNewHosts(ctx context.Context, next document.Step
 		return
 	}
 	steps := r.Plan.Steps[next.ID-1:]
-	if len(volumeSteps(steps)) == 0 {
-		return
-	}
 	awaitsManager := slices.ContainsFunc(steps, func(s document.Step) bool {
 		return s.Kind == document.Join && s.Join.Role == state.RoleManager
 	})
@@ -69,30 +67,38 @@ func (r *Runner) StartPrefetchToNewHosts(ctx context.Context, next document.Step
 	if awaitsManager && slices.ContainsFunc(r.LatestObservation.Hosts, isOperatorsManager) {
 		return
 	}
+	mayUseLink := func(node string) bool { return !awaitsManager || r.joinsAsWorker(node) }
+	r.startStagingImages(ctx, steps, func(b imageBatch) bool {
+		volumes := lists.Filter(volumeSteps(steps), func(s document.Step) bool { return s.Node == b.node })
+		// An engine keeps an image's archive while it unpacks the layers.
+		hasFreeSpace := r.mayFitDataAndSwarmState(b.node, slices.Concat(volumes, b.steps, b.steps))
+		return mayUseLink(b.node) && r.isNewHost(b.steps[0], b.node) && hasFreeSpace
+	})
+	if len(volumeSteps(steps)) == 0 {
+		return
+	}
 	r.startUnpackOnNodes(ctx, r.Plan.Recovery.ID, steps, func(ofNode []document.Step) bool {
 		node := ofNode[0].Node
-		mayUseLink := !awaitsManager || r.joinsAsWorker(node)
-		hasEmptyTargets := r.isOnNewHost(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayTargetBeInUse)
-		hasFreeSpace := node != r.Plan.Recovery.Node || r.mayFitDataAndSwarmState(ofNode)
-		return mayUseLink && hasEmptyTargets && hasFreeSpace
+		hasEmptyTargets := r.isNewHost(ofNode[0], node) && !slices.ContainsFunc(ofNode, r.mayTargetBeInUse)
+		return mayUseLink(node) && hasEmptyTargets && r.mayFitDataAndSwarmState(node, ofNode)
 	})
 	r.unpacking.isUnclaimedPrefetch = true
 }
 
 // mayFitDataAndSwarmState reports whether a node has enough free space for the steps' data and for the swarm that is to
-// start there. It returns true if the free space is unknown.
-func (r *Runner) mayFitDataAndSwarmState(ofNode []document.Step) bool {
-	free, isKnown := r.LastObservedHost(ofNode[0].Node).SwarmDir.RootRoom()
+// start there. It returns true if the swarm starts elsewhere, or the free space is unknown.
+func (r *Runner) mayFitDataAndSwarmState(node string, ofNode []document.Step) bool {
+	free, isKnown := r.LastObservedHost(node).SwarmDir.RootRoom()
 	for _, s := range ofNode {
 		free -= s.DataRestore.Bytes
 	}
-	return !isKnown || free >= 3*cluster.ExtraRoom
+	return node != r.Plan.Recovery.Node || !isKnown || free >= 3*cluster.ExtraRoom
 }
 
 // CancelPrefetches cancels the prefetches to free the network, and reports whether any may have been running. The next
 // step starts them again.
 func (r *Runner) CancelPrefetches() bool {
-	hasBegun := r.unpacking != nil && len(r.unpacking.batchByStepID) > 0
+	hasBegun := r.imageStaging != nil || r.unpacking != nil && len(r.unpacking.batchByStepID) > 0
 	if hasBegun {
 		r.StopTransfers()
 		r.unpacking = nil
@@ -106,10 +112,10 @@ func (r *Runner) joinsAsWorker(node string) bool {
 	})
 }
 
-// isOnNewHost reports whether a step's host was in no swarm when the plan was made, and is still the same machine.
-func (r *Runner) isOnNewHost(s document.Step) bool {
-	isNew := func(h document.HostPrint) bool { return h.Name == s.Node && h.NodeID == "" }
-	return slices.ContainsFunc(r.Plan.Fingerprint.Hosts, isNew) && len(r.task(s).DetectMachineChange()) == 0
+// isNewHost reports whether a host of a step was in no swarm when the plan was made, and is still the same machine.
+func (r *Runner) isNewHost(s document.Step, node string) bool {
+	isNew := func(h document.HostPrint) bool { return h.Name == node && h.NodeID == "" }
+	return slices.ContainsFunc(r.Plan.Fingerprint.Hosts, isNew) && len(r.task(s).DetectMachineChangeOf(node)) == 0
 }
 
 // mayTargetBeInUse reports whether a step's target is not known to be empty, or may still be used by the old swarm

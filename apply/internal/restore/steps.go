@@ -42,11 +42,12 @@ type Runner struct {
 	// batchTimelines holds the timelines that were started concurrently in that data, and nil for each failure.
 	batchTimelines map[restoredServerKey]*ports.StartedTimeline
 
-	prefetchedImages map[meter.SourceTransferKey]ports.ImageLoaded // prefetchedImages holds the results of prefetchImages.
+	prefetchedImages map[meter.SourceTransferKey]prefetchedImage // prefetchedImages holds the results of prefetchImages.
 	// lastImagePrefetchStepID is the ID of the last step whose image prefetchImages has tried.
 	lastImagePrefetchStepID int
 	imageGuardObservedAt    time.Time     // imageGuardObservedAt is when the guard of an image step last observed the cluster.
 	loadedImages            []loadedImage // loadedImages lists the images that any step has loaded.
+	imageStaging            *imageStaging // imageStaging is nil unless images are being sent in the background.
 	// stopHelperUploads cancels the uploads of StartHelperProgramUploads, and waits for them.
 	stopHelperUploads func()
 	maskingProofs     sync.Mutex // maskingProofs guards Result.ProvenMasked.

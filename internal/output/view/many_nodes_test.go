@@ -117,7 +117,7 @@ func TestManyNodesKeepWhatDecides(t *testing.T) {
 		ports.Event{Type: ports.StepFailed, Step: stepOn(document.UpdateNode, "w6").ID, Error: "no leader"})
 	for _, want := range []string{"[RQ121]", "10.0.0.11:2377", "10.0.0.12:2377", "10.0.0.13:2377", "m4 (10.0.0.14:2377), listed in assume_dead",
 		"\n requeen explain staging\n",
-		"join as a worker (21 of steps 12-52)\n", "join as a worker (21 steps) done in 1 min 3 s",
+		"join as a worker (steps 32-52)\n", "join as a worker (21 steps) done in 1 min 3 s",
 		"from old9 to w9", "replaces the old entry old8",
 		" w7 join as a worker done in 3 s\n Joining again.", " w6 set labels and availability failed after 3 s",
 		"No leader.",

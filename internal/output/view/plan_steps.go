@@ -49,7 +49,28 @@ func (v planView) notesForAllSteps() string {
 	if v.Move != nil {
 		text += " " + v.Move.Ahead
 	}
-	return plain(strings.TrimSpace(text))
+	return plain(strings.TrimSpace(text + v.notesOnConcurrentSteps()))
+}
+
+// notesOnConcurrentSteps says which steps of a recovery do not wait for their turn. Each sentence has a leading space.
+func (v planView) notesOnConcurrentSteps() (text string) {
+	isOnNewHost := func(s document.Step) bool {
+		return slices.ContainsFunc(v.Fingerprint.Hosts, func(h document.HostPrint) bool {
+			return h.NodeID == "" && (h.Name == s.Node || slices.Contains(s.With, h.Name))
+		})
+	}
+	if !v.Recovery.MakesCluster() || v.Move != nil {
+		return ""
+	}
+	onNewHosts := lists.Filter(v.Steps, isOnNewHost)
+	if slices.ContainsFunc(onNewHosts, document.Step.RestoresSource) {
+		text = " New hosts fetch their data and images during the earlier steps."
+	}
+	joinsWorker := func(s document.Step) bool { return s.Kind == document.Join && s.Role() == state.RoleWorker }
+	if lists.Count(onNewHosts, joinsWorker) > 1 {
+		text += " New workers join at the same time."
+	}
+	return text
 }
 
 // stepTitle holds the nodes and the short action that identify a step, both in the plan's table and during its run.

@@ -158,6 +158,11 @@ func (p *Process) LoadImages(ctx context.Context, loads []ports.ImageLoad, progr
 	return done, nil
 }
 
+// StageImages does nothing: the hosts of a World have no untagged images.
+func (p *Process) StageImages(context.Context, []ports.ImageLoad, func(int, ports.StoreProgress)) error {
+	return nil
+}
+
 // SendHelper does nothing: the hosts of a World need no helper.
 func (p *Process) SendHelper(context.Context, string) error { return nil }
 

@@ -33,12 +33,26 @@ func (h *Host) DialSocket(ctx context.Context, path string) (net.Conn, error) {
 	if h.Target().Become != "" {
 		return h.dialSocketThroughHelper(ctx, path)
 	}
+	if isForBulk(ctx) && !h.Target().Local {
+		if conn, err := h.dialSocketThroughHelper(ctx, path); err == nil {
+			return conn, nil
+		}
+	}
 	conn, err := h.DialUnix(ctx, path)
 	if errors.Is(err, ssh.ErrNotForwarded) {
 		return h.dialSocketWithoutForwarding(ctx, path)
 	}
 	return conn, err
 }
+
+type bulkKey struct{}
+
+// ForBulk returns a context in which DialSocket uses an SSH connection of its own if it can, like a bulk command.
+func ForBulk(ctx context.Context) context.Context {
+	return context.WithValue(ssh.Lasting(ctx), bulkKey{}, true)
+}
+
+func isForBulk(ctx context.Context) bool { return ctx.Value(bulkKey{}) != nil }
 
 // EngineConnections returns the idle connections to the host's Docker daemon, which all of a command's clients share.
 func (h *Host) EngineConnections() *keepalive.Pool { return &h.engineConnections }
@@ -65,6 +79,6 @@ func (h *Host) dialSocketThroughHelper(ctx context.Context, path string) (net.Co
 		return nil, err
 	}
 	return h.DialCommand(ctx, ssh.Command{
-		Script: `exec "$1" host-helper dial-socket "$2"`, Args: []string{helper, path}, Root: true,
+		Script: `exec "$1" host-helper dial-socket "$2"`, Args: []string{helper, path}, Root: true, IsBulk: isForBulk(ctx),
 	})
 }

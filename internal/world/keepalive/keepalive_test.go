@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 )
@@ -236,6 +237,22 @@ func TestACancelledRequestLeavesNoAnswerForTheNext(t *testing.T) {
 		}
 		if err := send(t.Context(), client, http.MethodGet, "/nodes", nil); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+func TestPooledUploadsShareOneConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, pool, _ := newDaemon(t)
+		client := &http.Client{Transport: (&Transport{Pool: pool, Dial: d.dial, PoolsUploads: true}).HTTP()}
+		upload := func(body io.Reader) error {
+			return send(t.Context(), client, http.MethodPost, "/images/load", io.MultiReader(strings.NewReader("layer"), body))
+		}
+		if err := errors.Join(upload(http.NoBody), upload(http.NoBody)); err != nil || len(d.conns) != 1 {
+			t.Errorf("two uploads have used %d connections: %v", len(d.conns), err)
+		}
+		if err := upload(iotest.ErrReader(errors.New("damaged"))); err == nil || pool.HasIdle() {
+			t.Errorf("a truncated upload ends with %v, and its connection is kept: %t", err, pool.HasIdle())
 		}
 	})
 }

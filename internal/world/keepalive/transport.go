@@ -19,6 +19,8 @@ type Transport struct {
 	Dial DialFunc
 	// OnRead is called whenever a part of an answer arrives. It may be nil.
 	OnRead func()
+	// PoolsUploads sends uploads over the pool's connections too, for a pool whose dials are expensive.
+	PoolsUploads bool
 }
 
 // HTTP returns the transport in the form that Docker's client needs. Uploads and attached programs get connections of
@@ -48,7 +50,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if sent != nil {
 		return sent.await()
 	}
-	if isUpload := req.Body != nil && req.Body != http.NoBody && req.GetBody == nil; isUpload {
+	if isUpload := req.Body != nil && req.Body != http.NoBody && req.GetBody == nil; isUpload && !t.PoolsUploads {
 		return nil, http.ErrSkipAltProtocol
 	}
 	isRead := req.Method == http.MethodGet || req.Method == http.MethodHead

@@ -112,11 +112,14 @@ func (r *Reach) OnEngineFor(
 		return h.DialSocket(ctx, socket)
 	}
 	connections := h.EngineConnections()
-	if ssh.IsLasting(ctx) { // A shared connection would count against the host's limit all the while.
+	bulk, isBulk := ctx.Value(bulkConnectionsKey{}).(*keepalive.Pool)
+	if isBulk {
+		connections = bulk
+	} else if ssh.IsLasting(ctx) { // A shared connection would count against the host's limit all the while.
 		connections = new(keepalive.Pool)
 		defer connections.Close()
 	}
-	client, err := engine.NewShared(keepalive.Transport{Pool: connections, Dial: dial})
+	client, err := engine.NewShared(keepalive.Transport{Pool: connections, Dial: dial, PoolsUploads: isBulk})
 	if err != nil {
 		return PrefixErrorWithNode(node, err)
 	}
@@ -128,6 +131,15 @@ func (r *Reach) OnEngineFor(
 		return PrefixErrorWithNode(node, err)
 	}
 	return nil
+}
+
+type bulkConnectionsKey struct{}
+
+// WithBulkConnection returns a context for transfers to one node's engine, which must not delay other calls. They
+// share a connection of their own until release is called.
+func WithBulkConnection(ctx context.Context) (_ context.Context, release func()) {
+	connections := new(keepalive.Pool)
+	return context.WithValue(host.ForBulk(ctx), bulkConnectionsKey{}, connections), connections.Close
 }
 
 // QueryEngine calls one method of the client for a node's Docker engine, with the timeout limit, and returns the

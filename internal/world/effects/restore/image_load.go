@@ -59,7 +59,7 @@ func (e *Effects) loadImage(
 		return out, err
 	}
 	err = e.Reach.GuardedEngine(ctx, l.Node, guard, func(ctx context.Context, c *engine.Client) (err error) {
-		if slices.Contains(torn, held.Image.ID) {
+		if slices.Contains(torn, held.Image.ID) || e.layers.forNode(l.Node).mustSendAgain(held.Image.ID) {
 			return nil
 		}
 		out, err = t.tagIfAlreadyOnNode(ctx, tagger(c), e.layers.forNode(l.Node).imageIDOnNode(held.Image.ID))
@@ -281,105 +281,4 @@ func (e *Effects) SendHelper(ctx context.Context, node string) error {
 		_, err := h.EnsureHelper(ctx)
 		return err
 	})
-}
-
-// LoadImages transfers the images that one node lacks, syncs the node's disks once, and then tags the images. It
-// returns the results of the leading loads that it has completed, and leaves the rest to LoadImage. It completes none
-// if a power failure has left incomplete images on the node.
-func (e *Effects) LoadImages(
-	ctx context.Context, loads []ports.ImageLoad, progress func(int, ports.StoreProgress),
-) (done []ports.ImageLoaded, err error) {
-	first := loads[0]
-	defer func() { e.layers.forNode(first.Node).recordSyncFailure(err) }()
-	if torn, err := e.incompleteImageIDs(ctx, first); err != nil || len(torn) > 0 {
-		return nil, err
-	}
-	repo, err := e.Reach.OpenRepositoryForRestore(ctx, first.Repository)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = repo.Close() }()
-	held := make([]state.BackupData, len(loads))
-	for i, l := range loads {
-		if held[i], err = e.findBackedUpImage(ctx, repo, l); err != nil {
-			return nil, err
-		}
-		if err := e.layers.forNode(l.Node).earlierFailure(held[i].Image.ID); err != nil {
-			return nil, err
-		}
-	}
-	if err := e.loadMissingImagesUntagged(ctx, repo, loads, held, progress); err != nil {
-		return nil, err
-	}
-	err = e.Reach.GuardedEngine(ctx, first.Node, guardForTagChanges(first), func(ctx context.Context, c *engine.Client) error {
-		for i, l := range loads {
-			id := e.layers.forNode(l.Node).imageIDOnNode(held[i].Image.ID)
-			out, err := newTagAssignment(l, *held[i].Image).tagIfAlreadyOnNode(ctx, c, id)
-			if err != nil || !isImageOnNode(out) {
-				return err
-			}
-			done = append(done, out)
-		}
-		return nil
-	})
-	if err != nil { // the tags may not have reached the disk
-		return nil, err
-	}
-	return done, nil
-}
-
-// loadMissingImagesUntagged loads the images that the node lacks, without tagging them. It skips images that would get
-// a different ID on the node.
-func (e *Effects) loadMissingImagesUntagged(
-	ctx context.Context, repo *repository.Repository, loads []ports.ImageLoad, held []state.BackupData,
-	progress func(int, ports.StoreProgress),
-) error {
-	var lacking []int
-	var ids []string
-	first := loads[0]
-	err := e.Reach.GuardedEngine(ctx, first.Node, guardForTagChanges(first), func(ctx context.Context, c *engine.Client) error {
-		for i, l := range loads {
-			image := *held[i].Image
-			found, err := newTagAssignment(l, image).tagIfAlreadyOnNode(ctx, noTagEngine{c}, image.ID)
-			if err != nil {
-				return err
-			}
-			if isImageOnNode(found) || slices.Contains(ids, image.ID) {
-				continue
-			}
-			if wouldKeepImageID(image, l.Host) {
-				lacking = append(lacking, i)
-				ids = append(ids, image.ID)
-			}
-		}
-		return nil
-	})
-	if err != nil || len(lacking) == 0 {
-		return err
-	}
-	layers := e.layers.forNode(first.Node)
-	var failure error // kept apart, so that the images loaded before it are still synced
-	_, err = e.loadImageAndSyncDisks(ctx, first, ids, nil, func() (id string, _ error) {
-		for _, i := range lacking {
-			stored := held[i].Image.ID
-			report := func(p ports.StoreProgress) { progress(i, p) }
-			id, failure = e.streamImage(ctx, repo, loads[i], held[i], false, report)
-			if failure != nil {
-				layers.loadErrorsByImageID.Store(stored, failure)
-				break
-			}
-			layers.loadedIDsByBackedUpID.Store(stored, id)
-			if id != stored {
-				break // after a power failure, an image with an unexpected ID could not be found
-			}
-		}
-		return id, nil
-	})
-	return cmp.Or(err, failure)
-}
-
-// wouldKeepImageID reports whether an image will have the same ID on a host as in the backup, which requires the same kind
-// of image store. After a power failure, incompletely written images are found by that ID.
-func wouldKeepImageID(image state.BackupImage, on state.Host) bool {
-	return image.Store != "" && (image.Store == state.ImageStoreContainerd) == on.Engine.ContainerdImages
 }

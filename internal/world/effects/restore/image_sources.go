@@ -28,6 +28,9 @@ type nodeImageLoads struct {
 	// loadErrorsByImageID holds the errors of LoadImages, by the image's ID in the backup. The engine may list such an image
 	// although its load has failed.
 	loadErrorsByImageID sync.Map
+	// failedStagings has the backup's IDs of the images for which StageImages has failed. They are sent again, even if the
+	// engine lists them.
+	failedStagings sync.Map
 	// syncFailure holds the error of a failed disk sync, which fails all later loads.
 	syncFailure atomic.Pointer[error]
 
@@ -43,6 +46,16 @@ func (n *nodeImageLoads) imageIDOnNode(idInBackup string) string {
 		return id.(string)
 	}
 	return idInBackup
+}
+
+func (n *nodeImageLoads) isLoaded(idInBackup string) bool {
+	_, is := n.loadedIDsByBackedUpID.Load(idInBackup)
+	return is
+}
+
+func (n *nodeImageLoads) mustSendAgain(idInBackup string) bool {
+	_, hasFailed := n.failedStagings.Load(idInBackup)
+	return hasFailed && !n.isLoaded(idInBackup)
 }
 
 // recordSyncFailure remembers err if it is a failed disk sync. All later loads of the run on this node then fail too,
