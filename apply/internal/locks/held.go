@@ -86,22 +86,36 @@ func (r *Set) lost(h heldLock, err error) *runerr.LockLostError {
 
 // StillHolds looks at every lock, right before an effect that two runs at once
 // would turn into a lost quorum.
-func (r *Set) StillHolds(ctx context.Context) error {
+func (r *Set) StillHolds(ctx context.Context) error { return r.BeginStillHolds(ctx)() }
+
+// BeginStillHolds begins to look at all locks in the background. The returned function completes StillHolds. It looks
+// again at each lock whose check has failed or is no longer recent.
+func (r *Set) BeginStillHolds(ctx context.Context) (complete func() error) {
+	began, awaitByLock := r.Clock.Now(), map[backgroundChecker]func() error{}
+	for _, h := range r.counting() {
+		hasNoManager := h.repository == "" && r.leaderless() // asking again would double the wait
+		if l, canBegin := h.lock.(backgroundChecker); canBegin && !hasNoManager {
+			awaitByLock[l] = l.BeginCheck(ctx)
+		}
+	}
+	return func() error {
+		return r.stillHoldsUnless(ctx, func(l ports.Lock) bool {
+			checker, _ := l.(backgroundChecker)
+			await := awaitByLock[checker]
+			return await != nil && await() == nil && since(began, r.Clock.Now()) < earlyCheckLasts
+		})
+	}
+}
+
+func (r *Set) stillHoldsUnless(ctx context.Context, isChecked func(ports.Lock) bool) error {
 	if err := r.TakePendingClusterLock(ctx); err != nil {
 		return err
 	}
 	if err := r.MayAct(); err != nil {
 		return err
 	}
-	locks, began := r.counting(), r.Clock.Now()
-	awaitByRepository := map[string]func() error{}
-	for _, h := range locks[min(1, len(locks)):] { // The others are asked while the first one is.
-		if l, canBegin := h.lock.(backgroundChecker); canBegin {
-			awaitByRepository[h.repository] = l.BeginCheck(ctx)
-		}
-	}
-	for _, h := range locks {
-		if await := awaitByRepository[h.repository]; await != nil && await() == nil && since(began, r.Clock.Now()) < earlyCheckLasts {
+	for _, h := range r.counting() {
+		if isChecked(h.lock) {
 			continue
 		}
 		if err := r.checked(ctx, h); err != nil {
@@ -111,12 +125,12 @@ func (r *Set) StillHolds(ctx context.Context) error {
 	return nil
 }
 
-// backgroundChecker is a lock whose Check can run beside that of another lock.
+// backgroundChecker is a lock whose Check can run beside other calls.
 type backgroundChecker interface {
 	BeginCheck(ctx context.Context) (await func() error)
 }
 
-// earlyCheckLasts is how long the check of a lock counts while another lock is being checked.
+// earlyCheckLasts is how long the check of a lock counts while other calls are being awaited.
 const earlyCheckLasts = 2 * time.Second
 
 // checked looks at a lock. While no manager answers, that of the cluster can't be looked

@@ -89,7 +89,7 @@ func stopServicesForRestore(ctx context.Context, t *task) error {
 // awaitServicesStopped waits until the stopped services have no tasks. It first makes an observation that the next
 // steps can reuse.
 func awaitServicesStopped(ctx context.Context, t *task) (string, error) {
-	if err := t.Observe(ctx); err != nil {
+	if err := t.ObserveSwarm(ctx); err != nil {
 		return "", err
 	}
 	t.ReuseObservation(t.LatestObservation)

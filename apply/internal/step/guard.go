@@ -24,7 +24,7 @@ import (
 // a missing manager, since a swarm sometimes lists one that has just started as unreachable.
 func (t *Task) CheckPreconditions(ctx context.Context, check func() []stale.Change) error {
 	var list []stale.Change
-	until := t.Clock.Now().Add(unreachableManagerTimeout)
+	until, stillHolds := t.Clock.Now().Add(unreachableManagerTimeout), t.Locks.BeginStillHolds(ctx)
 	err := t.Poll(ctx, "the managers answer", func(ctx context.Context) (bool, error) {
 		if err := t.observeUnlessRecentIsReusable(ctx); err != nil {
 			return false, err
@@ -48,7 +48,7 @@ func (t *Task) CheckPreconditions(ctx context.Context, check func() []stale.Chan
 	if len(list) > 0 {
 		return t.StalePlanError(list)
 	}
-	return t.Locks.StillHolds(ctx)
+	return stillHolds()
 }
 
 // unreachableManagerTimeout is how long a guard waits for an unreachable manager before it refuses the step.
@@ -175,10 +175,11 @@ func (t *Task) WouldHaveQuorumWithStepManager() bool {
 var ErrNoQuorumForUnlock = errors.New("too few other managers are up for a quorum, and unlocking without one would hang Docker")
 
 // canReuseHostProbes reports whether the step may reuse the host probes of the previous step, because it restores or
-// awaits a recovery's applications. Such a step changes no engine, and its scripts check the machine and the run token
+// awaits applications. Such a step changes no engine, and its scripts check the machine and the run token
 // themselves.
 func (t *Task) canReuseHostProbes() bool {
-	return t.Plan.Recovery != nil && (t.Step.RestoresData() || t.Step.Kind == document.AwaitServices)
+	awaitsRestored := t.Step.Kind == document.AwaitServices && t.Plan.Recovery != nil
+	return t.Step.RestoresData() || t.Step.Kind == document.CatchChanges || awaitsRestored
 }
 
 // ObserveSwarm observes the cluster again. For consecutive steps that share host probes, it queries the engines and

@@ -34,6 +34,7 @@ var figures = []figure{
 	{sectionHourly, "hourly run", "", false},
 	{sectionManyNodes, "backup of", "", false},
 	{sectionSlowLinks, "their recovery", "recovery of ten nodes with slow links", false},
+	{sectionRollback, "downtime in a distant rollback", "", true},
 	{sectionManyFiles, "pause in a backup", "pause in a backup of 200,000 files", true},
 	{sectionQuorum, "recovery from the loss", "", true},
 }

@@ -79,6 +79,7 @@ var about = map[string]struct{ title, method string }{
 		"After the backup, every hundredth file and 1 % of the rows are rewritten, and they must be back afterwards.\n" +
 		"requeen runs `apply -restore=ID -only=application.…`, which first backs up the present.\n" +
 		"The other way scales the services to 0, runs `restic restore --overwrite always --delete` for each volume, and scales them up.\n" +
+		"For the distant rollback each round trip through ssh takes 100 ms; the repository stays near.\n" +
 		"That restic reads straight from the disk, and keeps nothing of the present. The restart is `docker service update --force` of both services.\n\n" +
 		"Fetched is all that the host receives during the run. Room is the peak growth of the disk, without that of\n" +
 		"the repository. The files that differ include the database's, but not its log."},

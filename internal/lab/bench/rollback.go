@@ -71,10 +71,12 @@ func (s *server) measureRollback(ctx context.Context, r *report) error {
 	}
 	bytes := s.amounts.rollback
 	what := "downtime in a rollback of " + gigabytes(bytes) + " and a database"
+	distantWhat := fmt.Sprintf("downtime in a distant rollback of %s and a database, %d ms away",
+		gigabytes(bytes), rollbackRoundTrip.Milliseconds())
 	restart, likeRestart := fmt.Sprintf("a restart plus %d s", restartMargin), aimAt(bytes, smallApplication, Bound{Max: 1})
 	r.add(compared(what, "s", ours, "stop, restic in place, start", inPlace, aimAt(bytes, largeApplication, Bound{Max: 0.2})),
 		compared(what, "s", ours, restart, restarts, likeRestart),
-		compared(fmt.Sprintf("%s, %d ms away", what, rollbackRoundTrip.Milliseconds()), "s", distant, restart, restarts, likeRestart),
+		compared(distantWhat, "s", distant, restart, restarts, likeRestart),
 		compared("bytes fetched", "bytes", m.fetched, "the files that differ", m.differing, aimAt(bytes, largeApplication, Bound{Max: 1.5})),
 		compared("room needed on the host", "bytes", m.room, "the files that differ", m.differing, aimAt(bytes, largeApplication, Bound{Max: 1.5})))
 	return nil

@@ -46,6 +46,13 @@ func (h *Held) Lost() <-chan struct{} { return h.lost }
 // error too, and no loss: then Lost stays open.
 func (h *Held) Check(ctx context.Context) error { return h.change(ctx, func(*record) {}) }
 
+// BeginCheck runs Check in the background, and returns the function that waits for its result.
+func (h *Held) BeginCheck(ctx context.Context) (await func() error) {
+	await = sync.OnceValue(func() error { return h.Check(ctx) })
+	go func() { _ = await() }()
+	return await
+}
+
 // Raise gives the lock a higher number; a lower one changes nothing.
 func (h *Held) Raise(ctx context.Context, number uint64) error {
 	return h.change(ctx, func(r *record) { r.Number = max(r.Number, number) })
