@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/state"
 )
 
 // Remove removes a backup. Its manifest goes first, and durably: what a cut leaves is
@@ -49,7 +50,12 @@ func (r *Repository) RemoveWithoutRoom(ctx context.Context, id string, o lock.Op
 // proved: it would be listed as damaged for ever.
 func (r *Repository) removeWith(ctx context.Context, id string, remove remover) error {
 	r = r.uncached()
-	b, _ := r.GetBackup(ctx, id) // the shared objects of a manifest that can't be read go with a Sweep
+	var stored []state.StoredObject // the shared objects of a manifest that can't be read go with a Sweep
+	if layout.IsBackupID(id) {
+		if m, err := r.loadManifest(ctx, id, nil); err == nil {
+			stored = m.backup.Stored
+		}
+	}
 	err := r.removeAll(ctx, id, remove)
 	if err != nil && !errors.Is(err, repoerr.ErrExists) {
 		return err
@@ -60,7 +66,7 @@ func (r *Repository) removeWith(ctx context.Context, id string, remove remover) 
 	if err != nil {
 		return err
 	}
-	return r.removeUnusedSharedObjects(ctx, b.Stored, remove)
+	return r.removeUnusedSharedObjects(ctx, stored, remove)
 }
 
 func (r *Repository) removeAll(ctx context.Context, id string, remove remover) error {

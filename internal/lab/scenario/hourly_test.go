@@ -18,7 +18,7 @@ import (
 // TestHourlyRuns counts the requests of scheduled runs that each delete a backup.
 func TestHourlyRuns(t *testing.T) {
 	const (
-		mostRequests = 85
+		mostRequests = 97
 		perHeartbeat = 4 // its own two, and listings that have expired meanwhile
 		orders       = "/var/lib/docker/volumes/app/_data/orders"
 	)
@@ -53,6 +53,8 @@ docker service create -dq --no-resolve-image --stop-signal KILL --name app --mou
 		text, err := os.ReadFile(manifest)
 		must(t, err)
 		dated := regexp.MustCompile(`("(taken|uploaded)_at": ")[^"]*`).ReplaceAllString(string(text), "${1}"+at.Format(time.RFC3339))
+		// The host does not remember this ID, so it must not be of the host's lineage.
+		dated = regexp.MustCompile(`("lineage": ")[^"]*`).ReplaceAllString(dated, "${1}other")
 		must(t, os.WriteFile(manifest, []byte(strings.ReplaceAll(dated, oldest, id)), 0o600))
 		must(t, objectstore.RecordETags(dir, filepath.Join(dir, "../../meta/backups"), "shop/*/manifest.json"))
 	}

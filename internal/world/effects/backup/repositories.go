@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,7 +27,8 @@ func (room *Effects) Remove(ctx context.Context, q ports.Removal) (bool, error) 
 		return false, err
 	}
 	defer repo.Close()
-	for _, id := range append([]string{q.Keeps}, q.Holders...) {
+	others := slices.DeleteFunc(slices.Clone(q.Holders), func(id string) bool { return id == q.Keeps })
+	for _, id := range append([]string{q.Keeps}, others...) {
 		if err := stays(ctx, repo, q, id); err != nil {
 			return false, err
 		}
