@@ -100,8 +100,11 @@ var ErrDrillEnded = errors.New("the second engine has ended")
 // statusGaveUp ends the unit of a drill whose engine gave up.
 const statusGaveUp = 116
 
-// Dial connects to the drill's engine.
-func (d *Drill) Dial(ctx context.Context) (net.Conn, error) { return d.h.DialSocket(ctx, drillSocket) }
+// Dial connects to the drill's engine. It does not count against the host's limit, because the idle connections to the
+// host's own engine may have used that up, and give way only to their own pool.
+func (d *Drill) Dial(ctx context.Context) (net.Conn, error) {
+	return d.h.DialSocket(ssh.Lasting(ctx), drillSocket)
+}
 
 // Close ends the engine, and waits until nothing of it is left. Its error tells why the engine ended
 // by itself.

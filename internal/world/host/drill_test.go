@@ -3,11 +3,15 @@
 package host
 
 import (
+	"context"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/requeen/requeen/internal/world/host/scripts"
+	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
 // asSystemd is a word of a service's command as systemd hands it over: replace_env in its env-util.c.
@@ -41,4 +45,28 @@ exec cat >/dev/null
 	if runs := asSystemd(read(t, f.path("unit"))); runs != scripts.DrillUnitScript {
 		t.Errorf("the unit runs\n%s", runs)
 	}
+}
+
+func TestIdleConnectionsLeaveRoomForADrill(t *testing.T) {
+	f := newFakeSSH(t)
+	write(t, f.Path("bin/sudo"), "#!/bin/sh\nshift 2\nexec \"$@\"\n", 0o755)
+	write(t, f.Path("bin/relay"), "#!/bin/sh\nexec cat\n", 0o755)
+	t.Setenv("PATH", f.Path("bin")+":"+os.Getenv("PATH"))
+	h := f.host(t, ssh.Target{User: "ops", Become: "sudo"}, Options{})
+	h.helperPath = f.Path("bin/relay")
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	const relaysWithSudo = 4
+	for range relaysWithSudo {
+		idle, err := h.DialSocket(ctx, f.Path("docker.sock"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer idle.Close()
+	}
+	conn, err := (&Drill{h: h}).Dial(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = conn.Close()
 }
