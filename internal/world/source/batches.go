@@ -61,7 +61,7 @@ func (r *Reader) storeBatches(ctx context.Context, items []*batchItem, rendezvou
 	}
 	prepare := sync.OnceValues(func() (readyNode, error) { return r.prepareNode(ctx, items[0].req) })
 	go func() { _, _ = prepare() }()
-	inOneRoundTrip(ctx, items, func(ctx context.Context, it *batchItem) { it.volume, it.err = r.inspectVolume(ctx, it.req) })
+	r.inspectVolumes(ctx, items)
 	ready, unready := prepare()
 	readable := lists.Filter(items, func(it *batchItem) bool { return it.err == nil })
 	batchOf := map[int]int{} // This maps a pause group's number to its batch. Batch 0 is the shared one.

@@ -35,7 +35,7 @@ func (r *Reader) storeCaughtUpArchives(
 	ctx context.Context, list []ports.DataRequest, progress func(ports.StoreProgress),
 ) []ports.DataResult {
 	items := lists.Map(list, newItem)
-	inOneRoundTrip(ctx, items, func(ctx context.Context, it *batchItem) { it.volume, it.err = r.inspectVolume(ctx, it.req) })
+	r.inspectVolumes(ctx, items)
 	b := &snapshotBatch{
 		Reader: *r, node: list[0].Source.Node, machineID: list[0].Host.MachineID, progress: progress,
 		items: lists.Filter(items, func(it *batchItem) bool { return it.err == nil }), storesArchives: true,

@@ -39,6 +39,18 @@ func (r *Reader) inspectVolume(ctx context.Context, req ports.DataRequest) (v st
 	return v, err
 }
 
+// inspectVolumes gives each item its volume, or the error of inspectVolume.
+func (r *Reader) inspectVolumes(ctx context.Context, items []*batchItem) {
+	inspect := func(ctx context.Context, it *batchItem) { it.volume, it.err = r.inspectVolume(ctx, it.req) }
+	inOneRoundTrip(ctx, items, inspect)
+	for i, it := range items {
+		// It may only have waited behind a volume whose plugin is slow or hangs.
+		if i > 0 && it.err != nil && !errors.Is(it.err, ports.ErrNoVolume) {
+			inspect(ctx, it)
+		}
+	}
+}
+
 // withDataLocation calls use with the location of a volume's or directory's files, which stays mounted until use
 // returns. For a volume, the request that use gets also has the volume's driver, labels and option names.
 func (r *Reader) withDataLocation(
