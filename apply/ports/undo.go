@@ -30,6 +30,8 @@ type UndoCompletion struct {
 	Data []StoredData
 	// Caught are the hosts that keep changes.
 	Caught []UndoOnHost
+	// UnknownNodes are those whose changes may be lost. Their sources stay marked with MayLackLastWrites.
+	UnknownNodes []string
 	// Reread are the sources that were read again after the stop, and are stored under NewID.
 	Reread []StoredData
 }

@@ -87,6 +87,8 @@ type BackupData struct {
 	ForksEndedAt time.Time `json:"forks_ended_at,omitzero"`
 	// Changed tells that files changed or vanished while they were read.
 	Changed bool `json:"changed,omitempty"`
+	// MayLackLastWrites reports that an undo has read it before the stop. It is complete only if its host says so.
+	MayLackLastWrites bool `json:"may_lack_last_writes,omitempty"`
 	// ShrunkFrom is the size of the last good copy, where this one has lost most of that. It is
 	// suspect then.
 	ShrunkFrom int64 `json:"shrunk_from,omitempty"`

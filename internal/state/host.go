@@ -93,6 +93,8 @@ type Host struct {
 	DataRestores []HostRestore `json:"data_restores,omitempty"`
 	// UndoChanges are the IDs of the undos whose last changes the host keeps.
 	UndoChanges []string `json:"undo_changes,omitempty"`
+	// UnchangedUndos are the IDs of the undos whose sources on the host had not changed by the stop.
+	UnchangedUndos []string `json:"unchanged_undos,omitempty"`
 	// CopiesAhead are the keys of the copies that the host keeps for a move of this cluster.
 	CopiesAhead []string `json:"copies_ahead,omitempty"`
 	// RecordCopy is the text of the host's copy of the state record.

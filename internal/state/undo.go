@@ -14,6 +14,19 @@ func (s *State) UnstoredUndoChanges(restoreID string) (undo *Backup, hosts []str
 	return undo, hosts
 }
 
+// NodesWithUnknownUndoChanges returns the nodes of those of an undo's sources whose hosts neither keep their last changes
+// nor say that there were none.
+func (s *State) NodesWithUnknownUndoChanges(undoID string, sources []BackupData) (nodes []string) {
+	for _, d := range sources {
+		h := s.Host(d.Node)
+		isKnown := h != nil && (slices.Contains(h.UndoChanges, undoID) || slices.Contains(h.UnchangedUndos, undoID))
+		if d.MayLackLastWrites && !isKnown && !slices.Contains(nodes, d.Node) {
+			nodes = append(nodes, d.Node)
+		}
+	}
+	return nodes
+}
+
 // Completes reports whether b is the undo early together with the last changes, which were stored later.
 func (b *Backup) Completes(early *Backup) bool {
 	return b.Undoes != "" && b.Undoes == early.Undoes && b.TakenAt.Equal(early.TakenAt) && b.UploadedAt.After(early.UploadedAt)

@@ -213,7 +213,7 @@ func (r *reading) ended(ctx context.Context, s document.DataSource, stored ports
 			r.t.Run.Emit(ports.Event{Type: ports.Note, Step: step.ID, Kind: string(step.Kind), Node: step.Node, Routine: routine,
 				Text: routine.Mark(db.Words() + " in " + s.ID() + " was copied " + db.MethodWords())})
 		}
-		stored.Data.Apart = stored.Apart
+		stored.Data.Apart, stored.Data.MayLackLastWrites = stored.Apart, r.t.awaitsCatch(s)
 		if lacking := lists.Filter(stored.Apart, func(dir string) bool { return !r.t.readsDirectory(dir) }); len(lacking) > 0 {
 			r.t.Note(r.t.Step, "%s was stored without the contents of %s (other file systems or snapshots)", s.ID(),
 				strings.Join(lacking, ", "))

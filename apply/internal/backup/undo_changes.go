@@ -227,6 +227,11 @@ func storeChanges(ctx context.Context, t *undoChangesTask) error {
 func (t *undoChangesTask) storeChanges(ctx context.Context) error {
 	changes := t.runner.unstoredChanges()
 	c := t.newCompletion(changes.backupID, changes.data)
+	if changes.data == nil { // No journal says what the other hosts have caught.
+		if b := state.NewestUndo(t.LatestObservation.Repositories, t.Step.Undoes); b != nil {
+			c.UnknownNodes = t.LatestObservation.NodesWithUnknownUndoChanges(b.ID, b.Data)
+		}
+	}
 	for _, node := range changes.nodes {
 		c.Caught = append(c.Caught, t.runner.undoOnHost(changes.backupID, node))
 	}

@@ -30,6 +30,7 @@ var undoEvents = []event{
 		a.service.lastSeen = a.service.lastReplaced
 		r.typePrintedUndo(a.service, result)
 	}},
+	{usage: "plan-listed-undo SERVICE", isInstant: true, run: (*Run).planListedUndo},
 	{usage: "back-up-and-restore-copy SERVICE", isHarmful: true, requires: hasOneTask, run: func(r *Run, a arguments) {
 		task := r.tasksOf(a.service)[0]
 		r.backUp()
@@ -38,6 +39,18 @@ var undoEvents = []event{
 }
 
 var undoCommand = regexp.MustCompile(`To undo the (?:rollback|restore):\s+requeen apply (.*)`)
+
+var listedUndo = regexp.MustCompile(`(\d{8}T\d{6}Z-\w+).* undo, `)
+
+// planListedUndo plans the restore of a service's source from the first undo that backup list shows.
+func (r *Run) planListedUndo(a arguments) {
+	match := listedUndo.FindStringSubmatch(r.requeen(Fault{}, "backup", "list").output())
+	if match == nil {
+		r.report(Unexpected, a.service, r.event, "no undo is listed")
+		return
+	}
+	r.plan([]string{"-restore=" + match[1], "-only=" + a.service.source()})
+}
 
 // fileEditor is a backend whose tasks can change a file.
 type fileEditor interface {

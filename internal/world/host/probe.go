@@ -174,6 +174,8 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 			copies = append(copies, value)
 		case key == "undo_changes":
 			f.Host.UndoChanges = append(f.Host.UndoChanges, value)
+		case key == "undo_unchanged":
+			f.Host.UnchangedUndos = append(f.Host.UnchangedUndos, value)
 		case key == "data_restore":
 			dataRestores = append(dataRestores, value)
 		case v[key] == "":

@@ -20,14 +20,16 @@ import (
 //	FOLDER.baseline   a savedSource for each source, from before restic read it
 //	changes/list      a changeCheckResult for each source that had changed by the stop, by folder
 //	changes/files/    the copies of the changed files
+//	unchanged/        empty, and in place of all others if nothing had changed
 //
-// The directory changes appears by a rename, once all of it is on the disk. list.sh reports it.
+// The directory changes appears by a rename, once all of it is on the disk. list.sh reports it, and also unchanged.
 const (
 	undosDir          = "undo"
 	baselineSuffix    = ".baseline"
 	caughtChangesDir  = "changes"
 	caughtChangesList = "list"
 	caughtCopiesDir   = "files"
+	unchangedDir      = "unchanged"
 )
 
 // undoChangesKept is the age at which the files of an undo are removed from a host. The undo itself has expired by then.
@@ -75,7 +77,7 @@ func (h *helperServer) catchChanges(ctx context.Context, q undoRequest) (hasChan
 		}
 	}
 	if len(changed) == 0 {
-		return false, os.RemoveAll(dir)
+		return false, errors.Join(os.RemoveAll(dir), os.MkdirAll(path.Join(dir, unchangedDir), 0o700), syncDirectory(dir))
 	}
 	err := writeGob(path.Join(partial, caughtChangesList), changed)
 	if err == nil {

@@ -56,6 +56,15 @@ func TestLastChangesOfAnUndoOutlastTheirHelper(t *testing.T) {
 	if _, err := ask(helperRequest{PrepareCaught: undoID}); err == nil {
 		t.Error("changes that are gone pass as none")
 	}
+
+	empty := host.DataSource{Path: t.TempDir()} // On tmpfs any file would count as changed.
+	_, err = ask(helperRequest{Observe: &observeRequest{Folder: folder, Source: empty, UndoID: undoID}})
+	check(err)
+	_, err = ask(helperRequest{Catch: &undoRequest{undoID, []string{folder}}})
+	check(err)
+	if left, _ := os.ReadDir(path.Join(stateDir, undosDir, undoID)); len(left) != 1 || left[0].Name() != unchangedDir {
+		t.Errorf("an unchanged source leaves %v", left)
+	}
 }
 
 // The fixture is frozen. It has the format of commit 48d127926, with the changes of the test above.

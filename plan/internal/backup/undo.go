@@ -215,7 +215,10 @@ func (p *Planner) undoOfInterruptedRestore(r data.Restore) (stored *state.Backup
 			})
 		hasReplaced = hasReplaced || isPastUndo
 		isOfEarlierRelease := b != nil && b.Undoes == "" // It was made before the stop.
-		if b != nil && (isPastUndo || isOfEarlierRelease || !b.UploadedAt.Before(pending.WithheldAt)) {
+		// WithheldAt has whole seconds, so a backup from just before the stop may seem to be later.
+		isAsOfStop := b != nil && !b.UploadedAt.Before(pending.WithheldAt) &&
+			len(p.Cluster.Observed.NodesWithUnknownUndoChanges(b.ID, b.Data)) == 0
+		if b != nil && (isPastUndo || isOfEarlierRelease || isAsOfStop) {
 			stored = b
 		}
 	}

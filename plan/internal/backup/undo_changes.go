@@ -128,20 +128,27 @@ func describeUnstoredChanges(b *state.Backup, nodes []string) string {
 	return fmt.Sprintf("The undo %s lacks the last writes before its restore, which are kept on %s.", b.ID, words.List(nodes))
 }
 
-// reportIncompleteUndoAsSource asks for an approval if r restores an undo that lacks its last changes.
+// reportIncompleteUndoAsSource asks for an approval if r restores an undo that lacks its last changes, or may lack them.
 func (p *Planner) reportIncompleteUndoAsSource(r data.Restore) {
 	if r.From == nil || r.From.Backup.Undoes == "" || r.Purpose == data.PurposeContinuation {
 		return
 	}
 	b := r.From.Backup
+	restored := lists.Map(r.Sources, func(d data.RestoredSource) state.BackupData { return d.BackupRecord })
+	unknown := p.Cluster.Observed.NodesWithUnknownUndoChanges(b.ID, restored)
+	isEarly := slices.ContainsFunc(restored, func(d state.BackupData) bool { return d.MayLackLastWrites })
 	switch newest, nodes := p.Cluster.Observed.UnstoredUndoChanges(b.Undoes); {
-	case newest == nil:
-	case newest.Completes(b):
+	case newest != nil && (newest.Completes(b) || isEarly && newest.ID != b.ID):
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NoUndo,
 			Text:   fmt.Sprintf("The undo %s lacks the last writes before its restore.", b.ID),
 			Remedy: "Restore the backup that has them: " + cmdline.PlanRestore(newest.ID, p.In.Only...).String()})
-	case newest.ID == b.ID && len(nodes) > 0:
+	case newest != nil && newest.ID == b.ID && len(nodes) > 0:
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NoUndo, Text: describeUnstoredChanges(b, nodes),
 			Remedy: "Store them first, which prints the complete undo: requeen apply"})
+	case len(unknown) > 0:
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NoUndo,
+			Text: fmt.Sprintf("The undo %s may lack the last writes before its restore, and a database in it may not start. "+
+				"It was read while the application ran, and no record of later changes was found on %s.", b.ID, words.List(unknown)),
+			Remedy: "To restore it anyway, approve this code. To choose another backup: requeen backup list"})
 	}
 }

@@ -50,7 +50,7 @@ func (m *machine) copyOfRecords() state.Host {
 	h := m.records
 	h.Runs, h.Recoveries, h.DataRestores = slices.Clone(h.Runs), slices.Clone(h.Recoveries), slices.Clone(h.DataRestores)
 	h.Schedules, h.Access.Grants, h.Access.Keys = slices.Clone(h.Schedules), slices.Clone(h.Access.Grants), slices.Clone(h.Access.Keys)
-	h.UndoChanges = m.undosWithChanges()
+	h.UndoChanges, h.UnchangedUndos = m.undosWithChanges(), m.unchangedUndos()
 	h.SetAsides = lists.Filter(h.SetAsides, func(a state.SetAside) bool { return m.find(a.Path) != nil })
 	return h
 }

@@ -23,6 +23,7 @@ type undoRequest struct {
 type undoOnHost struct {
 	requests         map[string]observeRequest
 	baseline, caught map[string]observation
+	isUnchanged      bool
 }
 
 // callName returns the name by which scripts refer to a request.
@@ -42,7 +43,7 @@ func (m *machine) saveBaseline(q observeRequest, o observation) {
 	if q.UndoID == "" {
 		return
 	}
-	if m.undos[q.UndoID] == nil {
+	if u := m.undos[q.UndoID]; u == nil || u.isUnchanged {
 		m.undos[q.UndoID] = &undoOnHost{requests: map[string]observeRequest{}, baseline: map[string]observation{}}
 	}
 	m.undos[q.UndoID].requests[q.Folder], m.undos[q.UndoID].baseline[q.Folder] = q, o
@@ -59,7 +60,7 @@ func (m *machine) catchChanges(q undoRequest) (hasChanges bool, failure string) 
 		}
 	}
 	if len(caught) == 0 {
-		delete(m.undos, q.BackupID)
+		m.undos[q.BackupID] = &undoOnHost{isUnchanged: true}
 		return false, ""
 	}
 	u.caught = caught
@@ -101,4 +102,8 @@ func (l *login) prepareCaughtChanges(m *machine, backupID string) (caught map[st
 
 func (m *machine) undosWithChanges() []string {
 	return lists.Filter(slices.Sorted(maps.Keys(m.undos)), func(id string) bool { return m.undos[id].caught != nil })
+}
+
+func (m *machine) unchangedUndos() []string {
+	return lists.Filter(slices.Sorted(maps.Keys(m.undos)), func(id string) bool { return m.undos[id].isUnchanged })
 }

@@ -79,6 +79,7 @@ func (room *Effects) putCompletedUndo(
 		} else {
 			unchanged = append(unchanged, earlier)
 		}
+		all[i].Data.MayLackLastWrites = earlier.Data.MayLackLastWrites && slices.Contains(c.UnknownNodes, earlier.Data.Node)
 	}
 	isIn := func(list []ports.StoredData, o state.StoredObject) bool {
 		return slices.ContainsFunc(list, func(d ports.StoredData) bool { return d.Object.Name == o.Name })

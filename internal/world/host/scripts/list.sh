@@ -52,10 +52,9 @@ list_recoveries() {
 # no answer tells nothing of what is beside it.
 list_data_asides() {
 	bare=
-	for r in "$dir"/undo/*/changes; do
-		[ -d "$r" ] || continue
-		r=${r%/changes}
-		printf 'undo_changes=%s\n' "${r##*/}"
+	for r in "$dir"/undo/*; do
+		[ ! -d "$r/changes" ] || printf 'undo_changes=%s\n' "${r##*/}"
+		[ ! -d "$r/unchanged" ] || printf 'undo_unchanged=%s\n' "${r##*/}"
 	done
 	for r in "$dir"/restores/*/; do
 		r=${r%/}
