@@ -57,6 +57,13 @@ func isForBulk(ctx context.Context) bool { return ctx.Value(bulkKey{}) != nil }
 // EngineConnections returns the idle connections to the host's Docker daemon, which all of a command's clients share.
 func (h *Host) EngineConnections() *keepalive.Pool { return &h.engineConnections }
 
+// stopKeepingRelays closes the idle connections to Docker from now on, if each of them takes an SSH session.
+func (h *Host) stopKeepingRelays() {
+	if h.Target().Become != "" || h.needsSocketRelay.Load() {
+		h.engineConnections.Close()
+	}
+}
+
 // dialSocketWithoutForwarding is the fallback for an sshd that has refused to forward a socket. The helper also reports
 // why the socket itself does not answer.
 func (h *Host) dialSocketWithoutForwarding(ctx context.Context, path string) (net.Conn, error) {

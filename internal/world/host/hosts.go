@@ -82,7 +82,8 @@ func NewPool(targets []ssh.Target, o Options) (*Pool, error) {
 	p.localRestic = sync.OnceValue(func() localRestic { return findLocalRestic(o.LocalResticPath) })
 	for _, t := range targets {
 		connection, _ := connections.Host(t.Name)
-		p.hosts[t.Name] = &Host{Host: connection, pool: p, uploadLock: make(chan struct{}, 1)}
+		h := &Host{Host: connection, pool: p, uploadLock: make(chan struct{}, 1)}
+		connection.OnSessionRefused, p.hosts[t.Name] = h.stopKeepingRelays, h
 	}
 	return p, nil
 }

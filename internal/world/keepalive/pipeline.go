@@ -55,6 +55,14 @@ func Map[T, R any](ctx context.Context, items []T, step func(context.Context, T)
 	return results, Pipeline(ctx, steps...)
 }
 
+// AwaitTurn returns once the earlier steps have ended. A step that may have stopped waiting for its first request calls
+// it before reading their results.
+func AwaitTurn(ctx context.Context) {
+	if s := stageOf(ctx); s != nil && s.claim() {
+		s.yield()
+	}
+}
+
 // WithoutPipeline returns a context whose requests are sent at once, also within a step.
 func WithoutPipeline(ctx context.Context) context.Context {
 	return context.WithValue(ctx, stageKey{}, (*stage)(nil))

@@ -42,6 +42,14 @@ func (t *Transport) HTTP() *http.Transport {
 // RoundTrip sends a request over an idle connection, or a new one. It repeats only a read, and only if its connection
 // has broken while it was idle.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
+	resp, err := t.roundTrip(req)
+	if hasFailed := err != nil && !errors.Is(err, http.ErrSkipAltProtocol); hasFailed && req.Body != nil {
+		_ = req.Body.Close()
+	}
+	return resp, err
+}
+
+func (t *Transport) roundTrip(req *http.Request) (*http.Response, error) {
 	ctx := req.Context()
 	sent, err := awaitTurn(t, req)
 	if err = causeOr(ctx, err); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/keepalive"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -20,6 +21,7 @@ func (l *look) account(parent context.Context, m machine, r *row) {
 	defer cancel()
 	defer time.AfterFunc(l.o.HostTimeout, func() { l.slow(r.host.Name, m) }).Stop()
 	account, err := within(ctx, r.engine.Swarm)
+	keepalive.AwaitTurn(ctx)
 	if !r.host.Engine.ControlAvailable { // It was asked in advance.
 		return
 	}

@@ -166,6 +166,10 @@ func (h *helperServer) handleRequest(ctx context.Context, q helperRequest) (a he
 		a.Output, err = q.Exec.Run(ctx, h.newAccess)
 	case q.Settle != nil && q.Settle.IsFirstAttempt:
 		a.Trees = h.copyChangesAndRecheck(ctx, *q.Settle)
+	case q.Settle != nil && !q.Settle.SetsAside: // Beside a first attempt, the walk would use up its time.
+		h.firstAttemptMu.Lock()
+		a.Trees = h.checkForChanges(ctx, *q.Settle)
+		h.firstAttemptMu.Unlock()
 	case q.Settle != nil:
 		a.Trees = h.checkForChanges(ctx, *q.Settle)
 	case q.Pause != nil:

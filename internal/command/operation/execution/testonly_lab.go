@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/host/ssh"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -106,7 +107,7 @@ func observeMargin(ws *workspace.Workspace) (document.Margin, string) {
 					if err != nil {
 						return nil, err
 					}
-					return h.DialSocket(ctx, at)
+					return h.DialSocket(ssh.Lasting(ctx), at) // the command's idle connections may have all sessions
 				})
 				if accounts[i] = nodes; !isActive {
 					inactive[i] = n.Name

@@ -13,6 +13,8 @@ import (
 type Host struct {
 	// Env is added to the environment of local commands. Only tests set it.
 	Env []string
+	// OnSessionRefused is called when sshd refuses a session, so that idle ones can be closed. It may be nil.
+	OnSessionRefused func()
 
 	pool   *Pool
 	target Target

@@ -103,6 +103,9 @@ func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Sess
 	s, err := h.launch(ctx, m, c)
 	if err == nil && m != nil && s.refused() {
 		m.spare.turnOff()
+		if h.OnSessionRefused != nil {
+			h.OnSessionRefused()
+		}
 		s, err = h.launchAfterSessionRefused(ctx, m, c)
 	}
 	if err != nil {
