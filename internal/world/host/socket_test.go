@@ -14,11 +14,13 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/internal/world/keepalive"
 )
 
 func mkfifo(path string) error { return syscall.Mkfifo(path, 0o600) }
@@ -43,8 +45,10 @@ func listen(t *testing.T, handler http.Handler) string {
 }
 
 func get(ctx context.Context, h *Host, path string) (string, error) {
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return h.DialSocket(ctx, path) }}}
+	dial := func(ctx context.Context) (net.Conn, error) { return h.DialSocket(ctx, path) }
+	transport := &keepalive.Transport{Pool: new(keepalive.Pool), Dial: dial}
+	defer transport.Pool.Close()
+	client := &http.Client{Transport: transport.HTTP()}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://docker/_ping", nil)
 	if err != nil {
 		return "", err
@@ -94,8 +98,9 @@ func TestDialSocket(t *testing.T) {
 func TestDialSocketWithoutForwarding(t *testing.T) {
 	f := newFakeSSH(t)
 	f.MasterSays(t, "")
-	path := listen(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodHead { // which only the forward is asked with
+	var wasForwardTried atomic.Bool
+	path := listen(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if wasForwardTried.Swap(true) {
 			_, _ = io.WriteString(w, "OK")
 			return
 		}
@@ -239,6 +244,7 @@ func TestWhatALoginShellPrintsIsLeftOut(t *testing.T) {
 		t.Errorf("%q, %v", out, err)
 	}
 	write(t, f.Path("bin/id"), "#!/bin/sh\n[ $1 = -u ] && echo 1000 || echo ops\n", 0o755)
+	h = f.host(t, ssh.Target{User: "ops"}, Options{}) // the open shells are root's
 	if err := h.Run(t.Context(), ssh.Command{Script: "true", Root: true}); !errors.Is(err, ssh.ErrSudo) {
 		t.Errorf("without root: %v", err)
 	}
