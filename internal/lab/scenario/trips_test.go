@@ -22,14 +22,14 @@ import (
 // countingDelay is long enough for calls that begin together to overlap, also on a busy machine.
 const countingDelay = 200 * time.Millisecond
 
-// The most round trips that may happen in sequence. An SSH login takes ten of them.
+// The most round trips that may happen in sequence. Each is two fifths above the count that the manual gives.
 const (
-	mostTripsOfPlan      = 22
-	mostTripsOfBackup    = 1000
-	mostTripsOfRestore   = 1000
-	mostTripsOfRecovery  = 1000
-	mostTripsOfScheduled = 1000
-	mostTripsOfWALRun    = 1000
+	mostTripsOfPlan      = 24
+	mostTripsOfBackup    = 125
+	mostTripsOfRestore   = 310
+	mostTripsOfRecovery  = 290
+	mostTripsOfScheduled = 77
+	mostTripsOfWALRun    = 10
 )
 
 // distantSwarm is a swarm whose hosts and bucket are reached through counting links.
@@ -47,7 +47,9 @@ func TestSequentialTrips(t *testing.T) {
 	s := newDistantSwarm(t, lab.Options{Name: "trips", Workers: 1}, 1, 1)
 	s.countsMainCommands()
 	s.countsWithManyBackups()
-	s.countsScheduledRuns()
+	if torture() {
+		s.countsScheduledRuns()
+	}
 }
 
 func newDistantSwarm(t *testing.T, o lab.Options, volumesPerService int, growth float64) *distantSwarm {
