@@ -24,9 +24,6 @@ var figures = []figure{
 	{sectionServerBackups, "first backup of a server with 20 applications, through ssh", "first backup of a server with 20 applications", true},
 	{sectionServerBackups, "its next backup, 1 % changed, through ssh", "its next backup, 1 % changed", true},
 	{sectionServerRecovery, "its recovery from an empty host, through ssh", "its recovery from an empty host", true},
-	{sectionDistance, "plan", "", false},
-	{sectionDistance, "unchanged backup", "", true},
-	{sectionDistance, "restore of", "", false},
 	{sectionLargeData, "first backup of 4 GB, in", "", false},
 	{sectionLargeData, "first backup of 4 GB, by", "", false},
 	{sectionLargeData, "recovery of 4 GB, in", "recovery of 4 GB from a bucket", false},
@@ -34,7 +31,6 @@ var figures = []figure{
 	{sectionHourly, "hourly run", "", false},
 	{sectionManyNodes, "backup of", "", false},
 	{sectionSlowLinks, "their recovery", "recovery of ten nodes with slow links", false},
-	{sectionRollback, "downtime in a distant rollback", "", true},
 	{sectionManyFiles, "pause in a backup", "pause in a backup of 200,000 files", true},
 	{sectionQuorum, "recovery from the loss", "", true},
 }
