@@ -163,7 +163,7 @@ func (c *repositoryCopy) readPackRange(ctx context.Context, pack fileEntry, offs
 // readBlobRange returns the encrypted bytes from the start of the blob first to the end of the blob last, which must be
 // in the same pack.
 func (c *repositoryCopy) readBlobRange(ctx context.Context, first, last blobLocation) ([]byte, error) {
-	pack := fileEntry{first.packID, c.packSizes[first.packID]}
+	pack := fileEntry{Name: first.packID, Size: c.packSizes[first.packID]}
 	return c.readPackRange(ctx, pack, first.Offset, last.Offset+last.Length-first.Offset)
 }
 
