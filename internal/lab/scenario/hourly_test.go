@@ -18,7 +18,7 @@ import (
 // TestHourlyRuns counts the requests of scheduled runs that each delete a backup.
 func TestHourlyRuns(t *testing.T) {
 	const (
-		mostRequests = 97
+		mostRequests = 85
 		perHeartbeat = 4 // its own two, and listings that have expired meanwhile
 		orders       = "/var/lib/docker/volumes/app/_data/orders"
 	)
