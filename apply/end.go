@@ -31,8 +31,8 @@ func (r *runner) report(ctx context.Context, err error) Result {
 	r.Result.RestoredSteps = r.finishedStepsOf(document.RestoreVolume, document.RestoreFiles)
 	r.Result.LacksData = r.restores.HasFoundMissingData() || len(r.restores.FailedApplications()) > 0
 	r.Result.IsRolledBack = r.Plan.Rollback != nil && (err == nil || r.restores.IsHalfRolledBack())
-	if r.Result.IsRolledBack || r.hasReplacedAnything() || r.Plan.Finishes != nil ||
-		r.Plan.StepOf(document.StoreChanges).Completes != "" {
+	continuesEarlierRestore := r.Plan.Finishes != nil || r.Plan.StepOf(document.StoreChanges).Completes != ""
+	if r.Result.IsRolledBack || r.hasReplacedAnything() || continuesEarlierRestore {
 		r.Result.Undo = r.undoCommand()
 	}
 	return r.Result

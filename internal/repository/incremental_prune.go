@@ -121,7 +121,11 @@ func (p *pruner) hasNothingToDo(ctx context.Context) bool {
 		n, isReferenced := p.referencesByResticName[name]
 		c, err := p.uncached().resticRepository(name, "").ListContents(ctx)
 		isIntact := err == nil && !c.Marks.Has(restic.MarkDamaged) && c.CheckSnapshotsExist(n.backupSnapshotIDs()) == nil
-		return isReferenced && isIntact && !c.HasTempFiles() && !p.hasUnfinishedUpload(name, c) && !p.isPruneDue(name, c)
+		if !isReferenced || !isIntact {
+			return false
+		}
+		hasLeftovers := c.HasTempFiles() || p.hasUnfinishedUpload(name, c)
+		return !hasLeftovers && !p.isPruneDue(name, c)
 	}
 	return !slices.Contains(parallel.Map(names, store.MaxConcurrentRequests, isIdle), false)
 }

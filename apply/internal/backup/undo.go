@@ -76,7 +76,8 @@ func (r *Runner) ForgetUndoData() error {
 	}
 	isAllReadEarly := r.Plan.StepOf(document.CatchChanges).ID != 0
 	outdated := lists.Filter(q.Data, func(d *progress.Sequence) bool {
-		return r.Progress.Begun(d) && (isAllReadEarly || d.First().ID > stop.ID || !r.Journal.Intended(stop.ID))
+		precedesBegunStop := d.First().ID <= stop.ID && r.Journal.Intended(stop.ID)
+		return r.Progress.Begun(d) && (isAllReadEarly || !precedesBegunStop)
 	})
 	for _, d := range outdated {
 		r.Note(d.First(), "Reading %s again for the undo, because the run was interrupted", sourcesOf(d.First()))

@@ -85,8 +85,9 @@ func (t *task) mayRunWith(ctx context.Context, begun []*task) bool {
 	}
 	isUntried := t.WillRun(s) && !t.Journal.Intended(s.ID) && t.Journal.Omitted[s.ID] == ""
 	isPlannedHost := !t.IsUnreachable(s.Node) && len(t.DetectMachineChange()) == 0
-	return isUntried && isPlannedHost && t.runner.isNewWorker(s.Node) && guardClocks(ctx, t) == nil &&
-		!slices.ContainsFunc(t.Plan.Steps[:s.ID-1], isAwaited)
+	isNextOfItsNode := isUntried && !slices.ContainsFunc(t.Plan.Steps[:s.ID-1], isAwaited)
+	isPlannedNewWorker := isPlannedHost && t.runner.isNewWorker(s.Node)
+	return isNextOfItsNode && isPlannedNewWorker && guardClocks(ctx, t) == nil
 }
 
 // joinWithFollowingWorkers joins the step's node and the new workers after it, and returns the error of the former.

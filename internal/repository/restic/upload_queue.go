@@ -83,7 +83,7 @@ func (q *UploadQueue) awaitReferencedBy(dir string, files []*queuedFile) error {
 	return err
 }
 
-// add begins to store a file, for which room is reserved.
+// add begins to store a file, for which memory is reserved.
 func (q *UploadQueue) add(s *server, dir, id string, content []byte) {
 	f := &queuedFile{dir: dir, id: id, content: content, usable: make(chan struct{})}
 	q.mu.Lock()
