@@ -358,11 +358,7 @@ func (c *trial) restoreIsUndone() {
 
 // restoreOutlastsTheSwarm loses all hosts before anything is stored after the restore.
 func (c *trial) restoreOutlastsTheSwarm() {
-	failBackup := "fail-backup"
-	if strings.HasSuffix(c.older, "application") { // The first backup is the one before the rollback.
-		failBackup = "fail-from 2 storage write */manifest.json"
-	}
-	c.play(c.setUp, c.store, "backup", failBackup, "restore "+c.older+" shop")
+	c.play(c.setUp, c.store, "backup", "fail-backup", "restore "+c.older+" shop")
 	c.play("expect exit 1", "expect output restored, but not backed up")
 	c.play(loseAllHosts, "save-plan", "expect no-output RQ467", "expect output was restored", c.loadsImage(false))
 	c.recovers()

@@ -232,7 +232,9 @@ const addConstraintToStackFileMessage = "If a stack deploys it, add the constrai
 // different machine. The hazard names the newest such backup.
 func (p *Planner) warnOfCopyFromOtherMachine(from *lineage.Candidate, held state.BackupData) {
 	id, swarm := held.ID(), p.Cluster.Observed.Swarm
-	mayBeOfTrial := swarm != nil && from.Backup.Epoch != swarm.Epoch && p.In.Config.Capabilities().OwnsHistory
+	// The rest of an interrupted recovery comes from a backup of the parent epoch.
+	isOfOtherEpoch := swarm != nil && from.Backup.Epoch != swarm.Epoch && from.Backup.Epoch != swarm.ParentEpoch
+	mayBeOfTrial := isOfOtherEpoch && p.In.Config.Capabilities().OwnsHistory
 	other := p.finder.NewestUsable(func(b *state.Backup) bool {
 		isBeforeRecovery := !mayBeOfTrial && b.Epoch != from.Backup.Epoch && b.TakenAt.Before(from.Backup.TakenAt)
 		wasRecovered := isBeforeRecovery && !held.IsSuspect() // A volume that the recovery left out has shrunk.
