@@ -119,8 +119,12 @@ func (r *runner) ready(ctx context.Context) error {
 	readyBackups := func(ctx context.Context) error {
 		return r.backups.AssignIDsAndPrepareHosts(ctx, r.onFailure.continueWithIndependentSteps)
 	}
+	stageData := func(ctx context.Context) error {
+		defer r.services.BeginHoldersOfRestores(ctx)()
+		return r.restores.StageDataBeforeStoppingServices(ctx)
+	}
 	return inOrder(ctx, r.backups.ReconcileInterruptedBackups, r.restores.SkipExcludedSources, r.checkResticAvailable, r.recoveries.Prepare, r.shapes.ReadyKeyDelivery,
-		r.restores.StageImagesAndNetworks, r.restores.PrepareContainers, r.services.ProtectRestoredVolumes, r.restores.StageDataBeforeStoppingServices,
+		r.restores.StageImagesAndNetworks, r.restores.PrepareContainers, stageData,
 		r.shapes.ReadyUnlocks, r.maintenance.ReadyUnlocks, r.schedules.Prepare, readyBackups)
 }
 

@@ -59,6 +59,8 @@ type DataRestore struct {
 	Unmakes bool
 	// OnlyStage makes RestoreData end once the data lie beside their place.
 	OnlyStage bool
+	// IsBeingHeld is set if the caller is starting the holder of the volume, provided that it exists.
+	IsBeingHeld bool
 	// Incomplete is called before a damaged source is unpacked without the files that loss names. Its error ends the
 	// restore with nothing unpacked, and so does a nil function.
 	Incomplete func(loss string, replacesData bool) error

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 
 	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/helper/staging"
 )
@@ -16,6 +17,17 @@ import (
 // accesses the storage only when it is first used.
 func (r *Repository) SourceTree(id string, d state.BackupData) staging.Source {
 	return &sourceTree{repo: r, backupID: id, source: d}
+}
+
+// PreloadSource reads the index and the upper directories of the snapshot that holds a source into the command's view.
+// Whoever reads the source reports a failure.
+func (r *Repository) PreloadSource(ctx context.Context, id string, d state.BackupData) {
+	if !store.IsCached(r.store) {
+		return
+	}
+	if o, password, err := r.objectAndResticPassword(ctx, id, d.Object); err == nil {
+		r.resticRepository(o.Snapshot.Repository, password).PreloadSnapshot(ctx, o.Snapshot.ID)
+	}
 }
 
 // SourceTree returns a reader of the directories and chunks of the source d that could be salvaged.

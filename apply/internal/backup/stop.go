@@ -27,9 +27,12 @@ func probeStored(_ context.Context, t *managerBackupTask) (bool, string, error) 
 
 // guardLaunch is guardStop, which may take long. After an interrupt no backup begins.
 func guardLaunch(ctx context.Context, t *managerBackupTask) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	checkUndo := t.beginCheckOfUndoMounts(ctx)
 	err := guardStop(ctx, t)
-	if err == nil && t.Step.IsForUndo() {
-		err = t.checkUndoReachesAllWrites(ctx)
+	if err == nil {
+		err = checkUndo()
 	}
 	if err == nil && t.Step.BeginsBackup() && t.IsStopRequested() {
 		return runerr.ErrInterrupted
@@ -41,6 +44,10 @@ func guardLaunch(ctx context.Context, t *managerBackupTask) error {
 func guardStop(ctx context.Context, t *managerBackupTask) error {
 	if t.Sequence.OnHost {
 		return nil
+	}
+	stillHolds := func() error { return t.Locks.StillHolds(ctx) } // the last look before a manager stops
+	if t.Step.Live {
+		stillHolds = t.Locks.BeginStillHolds(ctx)
 	}
 	if err := t.PollHost(ctx, t.CheckHostReachable); err != nil {
 		return err
@@ -69,7 +76,7 @@ func guardStop(ctx context.Context, t *managerBackupTask) error {
 		t.Sequence.Unready, t.Deadline = false, t.Clock.Now().Add(t.Step.Timeout())
 		return guardStop(ctx, t)
 	}
-	if err := t.Locks.StillHolds(ctx); err != nil {
+	if err := stillHolds(); err != nil {
 		return err
 	}
 	t.beforeCopy()

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -140,22 +141,29 @@ func UndoFailedError(s document.Step, cause error) error {
 	return e
 }
 
-// checkUndoReachesAllWrites fails if a container writes to a directory whose path was replaced after it had started. No
-// backup holds those files, and they are lost when the container stops.
-func (t *managerBackupTask) checkUndoReachesAllWrites(ctx context.Context) error {
-	if slices.ContainsFunc(t.Plan.Steps, document.Step.RestoresNamedFiles) { // no container stops
-		return nil
+// beginCheckOfUndoMounts begins to observe the mounts of an undo's sources on all their nodes. The returned function
+// fails if a container writes to a directory whose path was replaced after it had started. No backup holds those files,
+// and they are lost when the container stops.
+func (t *managerBackupTask) beginCheckOfUndoMounts(ctx context.Context) (complete func() error) {
+	if stopsContainers := !slices.ContainsFunc(t.Plan.Steps, document.Step.RestoresNamedFiles); !t.Step.IsForUndo() || !stopsContainers {
+		return func() error { return nil }
 	}
+	var checks []func() error
 	for _, q := range t.Sequence.Data {
 		reader := t.runner.dataTask(q.First())
 		for _, sources := range words.GroupBy(reader.toRead(), func(s document.DataSource) string { return s.Node }) {
-			mounts := (&reading{t: reader}).mountsOf(ctx, sources)()
-			for _, s := range sources {
-				if missed := missedWrites(reader.backupData(s), sources, mounts); len(missed) > 0 {
-					return runerr.OfStep(t.Step, diag.DataNotRead, "A backup of "+s.ID()+" would be incomplete",
-						"Its path was replaced after "+words.Some(missed)+" had mounted it.", "", nil)
-				}
-			}
+			mounts := (&reading{t: reader}).mountsOf(ctx, sources)
+			checks = append(checks, func() error { return t.missedWritesError(reader, sources, mounts()) })
+		}
+	}
+	return func() error { return cmp.Or(lists.Map(checks, func(check func() error) error { return check() })...) }
+}
+
+func (t *managerBackupTask) missedWritesError(reader *dataTask, sources []document.DataSource, mounts []state.LiveMount) error {
+	for _, s := range sources {
+		if missed := missedWrites(reader.backupData(s), sources, mounts); len(missed) > 0 {
+			return runerr.OfStep(t.Step, diag.DataNotRead, "A backup of "+s.ID()+" would be incomplete",
+				"Its path was replaced after "+words.Some(missed)+" had mounted it.", "", nil)
 		}
 	}
 	return nil

@@ -5,11 +5,11 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/requeen/requeen/apply/internal/restoring"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -45,11 +45,7 @@ func (t *task) takeEarlyEffect() *earlyEffect {
 
 // isNewWorker reports whether the plan joins a node as a worker, and its host was in no swarm.
 func (r *Runner) isNewWorker(node string) bool {
-	wasInNoSwarm := func(h document.HostPrint) bool { return h.Name == node && h.NodeID == "" }
-	joinsAsWorker := func(s document.Step) bool {
-		return s.Kind == document.Join && s.OfRecovery() && s.Node == node && s.Join.Role == state.RoleWorker
-	}
-	return slices.ContainsFunc(r.Plan.Fingerprint.Hosts, wasInNoSwarm) && slices.ContainsFunc(r.Plan.Steps, joinsAsWorker)
+	return restoring.WasInNoSwarm(r.Plan, node) && restoring.JoinsAsWorker(r.Plan, node)
 }
 
 // beginWithFollowingSteps returns the task, and those of the directly following steps of some kinds that can run with

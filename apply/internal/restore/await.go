@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/runfiles/journal"
@@ -199,8 +200,12 @@ func (t *awaitTask) replaceTasksMissingNetworks(ctx context.Context, list []heal
 	if len(services) == 0 {
 		return false
 	}
-	for _, node := range t.NodesWithRunningEngine() {
-		detached, err := t.runner.Applications.DetachedTasks(ctx, node)
+	nodes := t.NodesWithRunningEngine()
+	answers, failures := parallel.MapWithErrors(nodes, parallel.Unlimited, func(node string) (map[string][]string, error) {
+		return t.runner.Applications.DetachedTasks(ctx, node)
+	})
+	for i, node := range nodes {
+		detached, err := answers[i], failures[i]
 		for _, f := range lists.Filter(services, func(f health.Finding) bool { return len(detached[f.Name]) > 0 }) {
 			const cause = "Docker has started its task without networks"
 			at := slices.IndexFunc(list, func(o health.Finding) bool { return o.ID() == f.ID() })

@@ -175,8 +175,12 @@ func (t *awaitTask) imageMismatchMessagesByService(ctx context.Context) map[stri
 		return nil
 	}
 	wrong := map[string]string{}
-	for _, node := range t.NodesWithRunningEngine() {
-		storage, err := t.runner.Applications.Storage(ctx, node)
+	nodes := t.NodesWithRunningEngine()
+	storages, failures := parallel.MapWithErrors(nodes, parallel.Unlimited, func(node string) (state.Storage, error) {
+		return t.runner.Applications.Storage(ctx, node)
+	})
+	for i, node := range nodes {
+		storage, err := storages[i], failures[i]
 		if err != nil {
 			t.Note(t.Step, "the images of the tasks on %s could not be compared with the backup: %s", node,
 				runerr.OneText(err))

@@ -63,11 +63,11 @@ func (r *Runner) StartPrefetchToNewHosts(ctx context.Context, next document.Step
 	awaitsManager := slices.ContainsFunc(steps, func(s document.Step) bool {
 		return s.Kind == document.Join && s.Join.Role == state.RoleManager
 	})
-	isOperatorsManager := func(h state.Host) bool { return !r.joinsAsWorker(h.Name) && r.Operator.IsOperator(h) }
+	isOperatorsManager := func(h state.Host) bool { return !restoring.JoinsAsWorker(r.Plan, h.Name) && r.Operator.IsOperator(h) }
 	if awaitsManager && slices.ContainsFunc(r.LatestObservation.Hosts, isOperatorsManager) {
 		return
 	}
-	mayUseLink := func(node string) bool { return !awaitsManager || r.joinsAsWorker(node) }
+	mayUseLink := func(node string) bool { return !awaitsManager || restoring.JoinsAsWorker(r.Plan, node) }
 	r.startStagingImages(ctx, steps, func(b imageBatch) bool {
 		volumes := lists.Filter(volumeSteps(steps), func(s document.Step) bool { return s.Node == b.node })
 		// An engine keeps an image's archive while it unpacks the layers.
@@ -106,16 +106,9 @@ func (r *Runner) CancelPrefetches() bool {
 	return hasBegun
 }
 
-func (r *Runner) joinsAsWorker(node string) bool {
-	return slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
-		return s.Kind == document.Join && s.Node == node && s.Join.Role == state.RoleWorker
-	})
-}
-
 // isNewHost reports whether a host of a step was in no swarm when the plan was made, and is still the same machine.
 func (r *Runner) isNewHost(s document.Step, node string) bool {
-	isNew := func(h document.HostPrint) bool { return h.Name == node && h.NodeID == "" }
-	return slices.ContainsFunc(r.Plan.Fingerprint.Hosts, isNew) && len(r.task(s).DetectMachineChangeOf(node)) == 0
+	return restoring.WasInNoSwarm(r.Plan, node) && len(r.task(s).DetectMachineChangeOf(node)) == 0
 }
 
 // mayTargetBeInUse reports whether a step's target is not known to be empty, or may still be used by the old swarm

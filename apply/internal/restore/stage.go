@@ -86,7 +86,9 @@ func (t *task) stageOrVerifyData(ctx context.Context) error {
 		}
 		transfer := t.runner.progressMeter().NewTransfer(source, meterPart(t.Step, t.Step.Node))
 		defer transfer.FinishAllPartsExcept()
-		return struct{}{}, t.runner.Recoverer.StageData(call, t.restoreRequest(), transfer.WrapProgress(report))
+		request := t.restoreRequest()
+		request.IsBeingHeld = true
+		return struct{}{}, t.runner.Recoverer.StageData(call, request, transfer.WrapProgress(report))
 	})
 	t.runner.stagedStepIDs[t.Step.ID] = err == nil && t.Step.DataRestore.Replace
 	return err

@@ -1382,7 +1382,7 @@ var codes = []Code{
 		"Part of the restore does not come from the newest backup that lists it, for example because that copy is " +
 			"damaged, its database can't start, or its backup may belong to another swarm. The message says why, and " +
 			"gives the times of both copies. The newer backup is not changed. Or a database gets its stored WAL only up " +
-			"to a part that is damaged or missing.",
+			"to a part that is damaged or missing. Or an undo lacks the last writes before its restore.",
 		"Approve this code. To use the newer copy instead, name its backup: -restore=ID"},
 	{DataUsed, Refusal, "The data is in use",
 		"A container is using the volume or directory that the restore would replace, and would keep writing to the " +

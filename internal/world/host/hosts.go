@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host/scripts"
 	"github.com/requeen/requeen/internal/world/host/ssh"
 	"github.com/requeen/requeen/internal/world/keepalive"
@@ -64,6 +66,9 @@ type Host struct {
 	wholeProgram installedProgram
 	// resticPath is the path of a usable restic on the host. It is "" until one has been found or uploaded.
 	resticPath string
+
+	// programsByName holds the answers of ProgramWithLibraries.
+	programsByName parallel.SyncMap[string, state.Program]
 
 	lastProbe atomic.Pointer[hostProbeOutput]
 	// recordChanges counts the commands that may have changed what scripts.ProbeRecords prints.

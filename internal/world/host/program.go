@@ -27,6 +27,9 @@ done`
 // ProgramWithLibraries returns the paths of one of the host's programs, such as sleep, and of its dynamic loader and
 // libraries. With these files, the program can run in a container of any image.
 func (h *Host) ProgramWithLibraries(ctx context.Context, name string) (state.Program, error) {
+	if known := h.programsByName.Get(name); known.Name != "" {
+		return known, nil
+	}
 	out, err := h.Output(ctx, ssh.Command{
 		Script: scripts.GuardPrelude + programFilesScript, Args: []string{name}, Root: true,
 	})
@@ -50,5 +53,6 @@ func (h *Host) ProgramWithLibraries(ctx context.Context, name string) (state.Pro
 	if program.Files[name] == "" {
 		return program, fmt.Errorf("%s: the program %s was not found", h.Target().Name, name)
 	}
+	h.programsByName.Set(name, program)
 	return program, nil
 }

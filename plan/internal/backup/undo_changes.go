@@ -139,14 +139,14 @@ func (p *Planner) reportIncompleteUndoAsSource(r data.Restore) {
 	isEarly := slices.ContainsFunc(restored, func(d state.BackupData) bool { return d.MayLackLastWrites })
 	switch newest, nodes := p.Cluster.Observed.UnstoredUndoChanges(b.Undoes); {
 	case newest != nil && (newest.Completes(b) || isEarly && newest.ID != b.ID):
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NoUndo,
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderCopyUsed,
 			Text:   fmt.Sprintf("The undo %s lacks the last writes before its restore.", b.ID),
 			Remedy: "Restore the backup that has them: " + cmdline.PlanRestore(newest.ID, p.In.Only...).String()})
 	case newest != nil && newest.ID == b.ID && len(nodes) > 0:
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NoUndo, Text: describeUnstoredChanges(b, nodes),
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderCopyUsed, Text: describeUnstoredChanges(b, nodes),
 			Remedy: "Store them first, which prints the complete undo: requeen apply"})
 	case len(unknown) > 0:
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NoUndo,
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderCopyUsed,
 			Text: fmt.Sprintf("The undo %s may lack the last writes before its restore, and a database in it may not start. "+
 				"It was read while the application ran, and no record of later changes was found on %s.", b.ID, words.List(unknown)),
 			Remedy: "To restore it anyway, approve this code. To choose another backup: requeen backup list"})

@@ -94,6 +94,9 @@ func (e *Effects) RestoreData(ctx context.Context, d ports.DataRestore, progress
 	if d.Dump != nil {
 		return e.restoreDump(ctx, d, dumpRestoreRecord(h, d), held.Bytes, open)
 	}
+	if d.OnlyStage && contents.IsPerFileResticSnapshot(stored) && !held.File {
+		defer prepareStaging(ctx, h, repo, d.Backup, held)()
+	}
 	if err := e.makeParents(ctx, d, held); err != nil {
 		return out, err
 	}
@@ -141,13 +144,29 @@ func (e *Effects) RestoreData(ctx context.Context, d ports.DataRestore, progress
 	return out, err
 }
 
+// prepareStaging puts the helper on a host, and opens a source's snapshot, while the target is still being checked. The
+// staging reports a failure of either. The returned function ends both.
+func prepareStaging(
+	ctx context.Context, h host.Machine, repo *repository.Repository, backup string, held state.BackupData,
+) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var preparing sync.WaitGroup
+	preparing.Go(func() { _, _ = h.EnsureHelper(ctx) })
+	preparing.Go(func() { repo.PreloadSource(ctx, backup, held) })
+	return func() {
+		cancel()
+		preparing.Wait()
+	}
+}
+
 // inPlace calls use with the place that the data belong into. A volume that is not there is made, as it was.
 func (e *Effects) inPlace(ctx context.Context, d ports.DataRestore, held state.BackupData, use func(reach.DataLocation) error) error {
 	if d.Kind != state.DataVolume {
 		return use(reach.DataLocation{Path: d.Path})
 	}
 	v, err := e.Reach.InspectVolume(ctx, d.Node, d.Volume)
-	if err != nil || v.Looked != state.Present || v.Directory() == "" { // to make or mount one needs the host's guard
+	isPlainVolume := err == nil && v.Looked == state.Present && v.Directory() != ""
+	if !isPlainVolume { // to make or mount one needs the host's guard
 		err = e.Reach.GuardedEngine(ctx, d.Node, hostGuard(d), func(ctx context.Context, c *engine.Client) (err error) {
 			v, err = volumeOf(ctx, c, d, held)
 			return err
@@ -156,7 +175,9 @@ func (e *Effects) inPlace(ctx context.Context, d ports.DataRestore, held state.B
 	if err != nil {
 		return err
 	}
-	e.holdVolumes(ctx, d, []string{v.Name})
+	if !isPlainVolume || !d.IsBeingHeld {
+		e.holdVolumes(ctx, d, []string{v.Name})
+	}
 	return e.Reach.WithMountedVolume(ctx, d.Node, v, use)
 }
 
