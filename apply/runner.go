@@ -120,7 +120,7 @@ func (r *runner) ready(ctx context.Context) error {
 		return r.backups.AssignIDsAndPrepareHosts(ctx, r.onFailure.continueWithIndependentSteps)
 	}
 	stageData := func(ctx context.Context) error {
-		defer r.services.BeginHoldersOfRestores(ctx)()
+		defer r.services.BeginProtectingRestoredVolumes(ctx)()
 		return r.restores.StageDataBeforeStoppingServices(ctx)
 	}
 	return inOrder(ctx, r.backups.ReconcileInterruptedBackups, r.restores.SkipExcludedSources, r.checkResticAvailable, r.recoveries.Prepare, r.shapes.ReadyKeyDelivery,

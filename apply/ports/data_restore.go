@@ -67,6 +67,8 @@ type DataRestore struct {
 
 	// Replays are applied to the unpacked data, before those replace anything.
 	Replays []Replay
+	// Timelines are started in the unpacked data if that is possible, so that the outage does not include them.
+	Timelines []EarlyTimeline
 	// Scripts run in the unpacked data after the Replays.
 	Scripts []Script
 
@@ -240,6 +242,13 @@ type StartedTimeline struct {
 	Number int
 	// Unsearched lists the mounts that may show that the server has used this number before.
 	Unsearched []UnsearchedMount
+}
+
+// EarlyTimeline asks for the new timeline of a server whose data are not in their place yet.
+type EarlyTimeline struct {
+	Server RestoredServer
+	// Ended gets the result for the data that were unpacked last. Its Number is 0 after a failure.
+	Ended func(StartedTimeline)
 }
 
 // UnsearchedMount is a volume or host directory that could not be searched for a server's earlier timelines.

@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
@@ -39,6 +40,8 @@ type Runner struct {
 	batchResultsByStepID map[int]ports.DataRestored
 	// stagedStepIDs marks the steps whose data this attempt has staged, and has yet to swap in.
 	stagedStepIDs map[int]bool
+	// stagedTimelines holds the timelines that were started in staged data.
+	stagedTimelines parallel.SyncMap[restoredServerKey, ports.StartedTimeline]
 	// batchTimelines holds the timelines that were started concurrently in that data, and nil for each failure.
 	batchTimelines map[restoredServerKey]*ports.StartedTimeline
 
@@ -180,6 +183,7 @@ func (t *task) restoreRequest() ports.DataRestore {
 		Unheld:       t.services.NotePruneProtectionFailure,
 		Incomplete:   t.requireApprovalForMissingFiles,
 		Replays:      t.replays(),
+		Timelines:    t.earlyTimelines(),
 		Scripts:      t.scripts(),
 		Dump:         r.Dump,
 		Gone:         r.Gone,

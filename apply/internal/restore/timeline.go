@@ -69,6 +69,25 @@ func (t *task) serversOnOldTimeline() (servers []ports.RestoredServer) {
 	return servers
 }
 
+// earlyTimelines returns the servers whose new timelines can start while the data that they replace are still in use.
+// startTimelines repeats whatever fails there.
+func (t *task) earlyTimelines() (early []ports.EarlyTimeline) {
+	isInLiveSwarm := t.Plan.Recovery == nil && t.Plan.Move == nil
+	if !isInLiveSwarm || t.Step.Kind != document.RestoreVolume || !t.Step.DataRestore.Replace {
+		return nil
+	}
+	for _, server := range t.serversOnOldTimeline() {
+		if !server.Database.CanStartTimeline() || server.Database.Image == "" {
+			continue
+		}
+		key := restoredServerKey{t.Step.ID, server.Database.Directory}
+		early = append(early, ports.EarlyTimeline{
+			Server: server, Ended: func(started ports.StartedTimeline) { t.runner.stagedTimelines.Set(key, started) },
+		})
+	}
+	return early
+}
+
 // replays returns the step's replays of stored WAL, each with what is known of its server.
 func (t *task) replays() (replays []ports.Replay) {
 	for _, planned := range t.Step.Replays() {

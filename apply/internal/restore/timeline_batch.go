@@ -33,6 +33,9 @@ func (t *task) pendingReplayOf(server ports.RestoredServer) pendingReplay {
 // A replay that fails beside others is repeated alone, since it may have lacked memory.
 func (t *task) startTimeline(ctx context.Context, server ports.RestoredServer) (ports.StartedTimeline, error) {
 	own := t.pendingReplayOf(server)
+	if staged := t.runner.stagedTimelines.LoadAndDelete(own.key); staged.Number > 0 {
+		return staged, nil
+	}
 	if _, wasTried := t.runner.batchTimelines[own.key]; !wasTried {
 		if others := t.nextReplaysInBatch(); len(others) > 0 {
 			t.runner.replayConcurrently(ctx, append(others, own))
@@ -64,7 +67,8 @@ func (t *task) nextReplaysInBatch() (replays []pendingReplay) {
 		servers := next.serversOnOldTimeline()
 		if at := slices.IndexFunc(servers, canStart); at >= 0 {
 			replay := next.pendingReplayOf(servers[at])
-			if _, wasTried := t.runner.batchTimelines[replay.key]; !wasTried {
+			_, wasTried := t.runner.batchTimelines[replay.key]
+			if !wasTried && t.runner.stagedTimelines.Get(replay.key).Number == 0 {
 				replays = append(replays, replay)
 			}
 		}

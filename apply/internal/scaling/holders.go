@@ -10,7 +10,6 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -47,48 +46,24 @@ func (t *Task) ProtectRestored(ctx context.Context, node string, h ports.PrunePr
 	}
 }
 
-// maxConcurrentHolderRequests limits the connections that starting holders takes on one node.
-const maxConcurrentHolderRequests = 3
-
-// BeginHoldersOfRestores begins to protect the existing volumes that the plan restores from a prune, and the services that
-// it stops for that. The returned function waits for the holders. The steps try again, and report a failure.
-func (r *ServiceScaler) BeginHoldersOfRestores(ctx context.Context) (wait func()) {
+// BeginProtectingRestoredVolumes begins to protect the existing volumes that the plan restores from a prune, with one holder
+// container for each node and restore. The returned function waits for them. A volume that a step creates gets its holder
+// from that step. So does a service: its holder has its name, and "docker ps -f name=" would find both while it runs.
+func (r *ServiceScaler) BeginProtectingRestoredVolumes(ctx context.Context) (wait func()) {
+	steps := lists.Filter(r.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.RestoreVolume && s.DataRestore.Volume != "" &&
+			slices.Contains(r.NodesWithRunningEngine(), s.Node)
+	})
 	var starting sync.WaitGroup
-	holds := r.holdsOfRestores()
-	for _, node := range r.NodesWithRunningEngine() {
-		starting.Go(func() {
-			parallel.Each(holds[node], maxConcurrentHolderRequests, func(h ports.PruneProtectionRequest) {
-				_ = r.Stopper.StartHolders(ctx, node, h)
+	for _, group := range words.GroupBy(steps, func(s document.Step) string { return s.Node + " " + s.DataRestore.ID }) {
+		volumes := lists.Map(group, func(s document.Step) string { return s.DataRestore.Volume })
+		starting.Go(func() { // The step of each volume tries again, and reports a failure.
+			_ = r.Stopper.StartHolders(ctx, group[0].Node, ports.PruneProtectionRequest{
+				RestoreID: group[0].DataRestore.ID, Volumes: volumes,
 			})
 		})
 	}
 	return starting.Wait
-}
-
-// holdsOfRestores returns a request for each node and restore, and for each running service that is still to be stopped.
-func (r *ServiceScaler) holdsOfRestores() holdsByNode {
-	holds := holdsByNode{}
-	steps := lists.Filter(r.Plan.Steps, func(s document.Step) bool {
-		return s.Kind == document.RestoreVolume && s.DataRestore.Volume != ""
-	})
-	for _, group := range words.GroupBy(steps, func(s document.Step) string { return s.Node + " " + s.DataRestore.ID }) {
-		volumes := lists.Map(group, func(s document.Step) string { return s.DataRestore.Volume })
-		node := group[0].Node
-		holds[node] = append(holds[node], ports.PruneProtectionRequest{RestoreID: group[0].DataRestore.ID, Volumes: volumes})
-	}
-	for _, s := range r.Plan.Steps {
-		stopsLiveServices := s.Kind == document.Quiesce && s.RestoresData() && r.Plan.Recovery == nil && r.Plan.Move == nil
-		if !stopsLiveServices || !r.WillRun(s) {
-			continue
-		}
-		for _, name := range s.DataRestore.Services {
-			nodes, _ := r.task(s).nodesRunning([]string{name}) // The step refuses a node that does not answer.
-			for _, node := range nodes {
-				holds[node] = append(holds[node], ports.PruneProtectionRequest{Service: name})
-			}
-		}
-	}
-	return holds
 }
 
 // MarkPlaceholdersForRemoval marks the services' holder containers for removal at the end of the run.

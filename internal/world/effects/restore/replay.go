@@ -23,12 +23,15 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// withReplaysAndScripts returns r with the replay of d's stored WAL, and then its scripts, as its preparation. They work
-// on the staged copy, so the current data stay in place if one fails.
+// withReplaysAndScripts returns r with the replay of d's stored WAL, its new timelines, and then its scripts, as its
+// preparation. They work on the staged copy, so the current data stay in place if one fails.
 func (e *Effects) withReplaysAndScripts(
 	r host.DataRestore, d ports.DataRestore, held state.BackupData, progress func(ports.StoreProgress),
 ) host.DataRestore {
-	if len(d.Replays)+len(d.Scripts) == 0 {
+	if e.Reach.InDrillSandbox || e.Reach.CopyOf != nil { // A drill needs none, and a copy's comes after its scripts.
+		d.Timelines = nil
+	}
+	if len(d.Replays)+len(d.Timelines)+len(d.Scripts) == 0 {
 		return r
 	}
 	r.SHA256 += "+" + d.RestoreID // No other restore may take the replayed files for the backup's.
@@ -44,6 +47,15 @@ func (e *Effects) withReplaysAndScripts(
 			}
 			if err := e.replayStoredWAL(ctx, d, held, replay, staged); err != nil {
 				return cmp.Or(ctx.Err(), replayFailure(d, replay, err))
+			}
+		}
+		for _, early := range d.Timelines {
+			if !d.Gone {
+				early.Server.Asides = []string{r.Place}
+			}
+			started, err := e.startTimelineInStagedData(ctx, d, early.Server, staged.Path)
+			if early.Ended(started); err != nil {
+				return err
 			}
 		}
 		for _, script := range d.Scripts {

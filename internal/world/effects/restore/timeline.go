@@ -59,21 +59,50 @@ func (e *Effects) StartTimeline(
 	if err := r.checkUnused(ctx); err != nil {
 		return started, err
 	}
+	started.Number, err = r.startTimeline(ctx, start)
+	return started, err
+}
+
+// startTimelineInStagedData is StartTimeline for data that are not in their place yet. It uses only the very image of the
+// backup, since the plan may still load or pull that. It returns an error only if a command may still be working on the data.
+func (e *Effects) startTimelineInStagedData(
+	ctx context.Context, d ports.DataRestore, s ports.RestoredServer, stagedPath string,
+) (started ports.StartedTimeline, _ error) {
+	image, err := e.inspectImage(ctx, d.Node, s.Database.Image)
+	if isAtHand := err == nil && image.ID != ""; !isAtHand {
+		return started, ctx.Err()
+	}
+	r := &replay{effects: e, restore: d, server: s, image: image.ID, stagedPath: stagedPath}
+	start := r.timelineStart()
+	if started.Unsearched, err = r.inspect(ctx, &start); err == nil {
+		started.Number, err = r.startTimeline(ctx, start)
+	}
+	if errors.As(err, new(*ports.TimelineError)) {
+		return ports.StartedTimeline{}, nil
+	}
+	return started, err
+}
+
+// startTimeline returns the number of the new timeline, or 0 if the data directory needs none.
+func (r *replay) startTimeline(ctx context.Context, start database.TimelineStart) (int, error) {
 	output, err := r.run(ctx, replayTimeout, start.Owner, start.Command(), r.sourceMount())
 	if err != nil || output == "" {
-		return started, err
+		return 0, err
 	}
-	started.Number, err = strconv.Atoi(strings.TrimSpace(output))
-	return started, err
+	return strconv.Atoi(strings.TrimSpace(output))
+}
+
+func (e *Effects) inspectImage(ctx context.Context, node, reference string) (engine.Image, error) {
+	return reach.QueryEngine(ctx, e.Reach, node, reach.SlowEngineCallTimeout,
+		func(c *engine.Client, ctx context.Context) (engine.Image, error) {
+			return c.InspectImage(ctx, reference)
+		})
 }
 
 // findOrPullImage returns the first of the images that a node has, or else the first that it can pull.
 func (e *Effects) findOrPullImage(ctx context.Context, node string, images []ports.RegistryImage) (string, error) {
 	for _, image := range images {
-		found, err := reach.QueryEngine(ctx, e.Reach, node, reach.SlowEngineCallTimeout,
-			func(c *engine.Client, ctx context.Context) (engine.Image, error) {
-				return c.InspectImage(ctx, image.Reference)
-			})
+		found, err := e.inspectImage(ctx, node, image.Reference)
 		if err != nil && (reach.IsEngineUnresponsive(err) || ctx.Err() != nil) || found.ID != "" {
 			return found.ID, err
 		}
