@@ -23,7 +23,7 @@ const (
 
 	movedFileSize = 100_000
 	movedServices = "data_postgres uploads"
-	inUploads     = "docker exec -i $(docker ps -q --filter name=uploads.)"
+	inUploads     = "docker exec -i $(docker ps -q --filter label=com.docker.swarm.service.name=uploads)"
 )
 
 // mover is a server with a volume of files and a database.

@@ -8,7 +8,7 @@ import (
 
 const (
 	indexedRow = 235 // bytes that a row takes on the disk, with its index
-	inPostgres = "docker exec -i $(docker ps -q --filter name=data_postgres.)"
+	inPostgres = "docker exec -i $(docker ps -q --filter label=com.docker.swarm.service.name=data_postgres)"
 
 	postgresSource = "volume.data_postgres"
 	postgresVolume = "/var/lib/docker/volumes/data_postgres/_data"
