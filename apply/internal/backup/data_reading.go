@@ -315,17 +315,23 @@ func dataSeen(_ context.Context, t *dataTask) (string, error) {
 
 // A backup notes what the containers have behind their mounts. The end of a restore compares with that.
 
-// mountsOf begins to observe the mounts of a node's sources, and returns the function that waits for them. A backup
-// without these notes is as good as an older one, so an error is none of the backup's.
+// mountsOf begins to observe the mounts of a node's sources, and returns the function that waits for them. That asks
+// again after a failure. A backup without these notes is as good as an older one, so an error is none of the backup's.
 func (r *reading) mountsOf(ctx context.Context, sources []document.DataSource) func() []state.LiveMount {
 	node := sources[0].Node
 	machineID := r.request(sources[0]).Host.MachineID
-	mounts := sync.OnceValue(func() []state.LiveMount {
-		list, _ := r.t.runner.Services.Applications.LiveMounts(ctx, node, machineID, func(m state.LiveMount) bool { return innermostSource(sources, m) != "" })
+	observe := func() ([]state.LiveMount, error) {
+		return r.t.runner.Services.Applications.LiveMounts(ctx, node, machineID, func(m state.LiveMount) bool { return innermostSource(sources, m) != "" })
+	}
+	early := sync.OnceValues(observe)
+	go func() { _, _ = early() }()
+	return sync.OnceValue(func() []state.LiveMount {
+		list, err := early()
+		if err != nil && ctx.Err() == nil {
+			list, _ = observe()
+		}
 		return list
 	})
-	go mounts()
-	return mounts
 }
 
 // innermostSource returns the ID of the source that holds a mount's files, "" for none.

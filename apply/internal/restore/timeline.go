@@ -77,7 +77,7 @@ func (t *task) earlyTimelines() (early []ports.EarlyTimeline) {
 		return nil
 	}
 	for _, server := range t.serversOnOldTimeline() {
-		if !server.Database.CanStartTimeline() || server.Database.Image == "" {
+		if t.mayHaveStandby() || !server.Database.CanStartTimeline() || server.Database.Image == "" {
 			continue
 		}
 		key := restoredServerKey{t.Step.ID, server.Database.Directory}
@@ -86,6 +86,17 @@ func (t *task) earlyTimelines() (early []ports.EarlyTimeline) {
 		})
 	}
 	return early
+}
+
+// mayHaveStandby reports whether the backup has a PostgreSQL standby that may follow a server in the step's source. Its
+// promotion before the stop would take the same timeline.
+func (t *task) mayHaveStandby() bool {
+	own := t.runner.manifestEntryForSource(t.Step.DataRestore.Backup, RestoredSourceID(t.Step)).Member
+	return slices.ContainsFunc(t.runner.backupOrStubByID(t.Step.DataRestore.Backup).Data, func(d state.BackupData) bool {
+		areGroupsKnown := own != nil && d.Member != nil && own.Group != "" && d.Member.Group != ""
+		hasStandby := len(d.PostgreSQLServers()) > len(d.PostgreSQLPrimaries())
+		return hasStandby && (!areGroupsKnown || own.Group == d.Member.Group)
+	})
 }
 
 // replays returns the step's replays of stored WAL, each with what is known of its server.

@@ -232,7 +232,7 @@ const addConstraintToStackFileMessage = "If a stack deploys it, add the constrai
 // different machine. The hazard names the newest such backup.
 func (p *Planner) warnOfCopyFromOtherMachine(from *lineage.Candidate, held state.BackupData) {
 	id, swarm := held.ID(), p.Cluster.Observed.Swarm
-	// The rest of an interrupted recovery comes from a backup of the parent epoch.
+	// The swarm was recovered from its parent epoch, so that is no trial's.
 	isOfOtherEpoch := swarm != nil && from.Backup.Epoch != swarm.Epoch && from.Backup.Epoch != swarm.ParentEpoch
 	mayBeOfTrial := isOfOtherEpoch && p.In.Config.Capabilities().OwnsHistory
 	other := p.finder.NewestUsable(func(b *state.Backup) bool {

@@ -34,7 +34,11 @@ func (e *Effects) withReplaysAndScripts(
 	if len(d.Replays)+len(d.Timelines)+len(d.Scripts) == 0 {
 		return r
 	}
-	r.SHA256 += "+" + d.RestoreID // No other restore may take the replayed files for the backup's.
+	// No other restore may take files with other rows for the backup's. A new timeline changes no row, and the run that
+	// continues a restore may not start one early: the host refuses that run if its digest differs.
+	if len(d.Replays)+len(d.Scripts) > 0 {
+		r.SHA256 += "+" + d.RestoreID
+	}
 	r.Prepare = func(ctx context.Context, staged host.StagedData) error {
 		// A replay reports nothing, and has a timeout of its own.
 		defer reportEachSecond(ctx, func() { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: held.Bytes}) })()
