@@ -25,9 +25,9 @@ const countingDelay = 200 * time.Millisecond
 // The most round trips that may happen in sequence. Each is two fifths above the count that the manual gives.
 const (
 	mostTripsOfPlan      = 24
-	mostTripsOfBackup    = 125
-	mostTripsOfRestore   = 310
-	mostTripsOfRecovery  = 290
+	mostTripsOfBackup    = 122
+	mostTripsOfRestore   = 280
+	mostTripsOfRecovery  = 260
 	mostTripsOfScheduled = 77
 	mostTripsOfWALRun    = 10
 )
