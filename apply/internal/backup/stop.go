@@ -45,7 +45,7 @@ func guardStop(ctx context.Context, t *managerBackupTask) error {
 	if t.Sequence.OnHost {
 		return nil
 	}
-	stillHolds := func() error { return t.Locks.StillHolds(ctx) } // the last look before a manager stops
+	stillHolds := func() error { return t.Locks.StillHolds(ctx) } // checked last if a manager is to stop
 	if t.Step.Live {
 		stillHolds = t.Locks.BeginStillHolds(ctx)
 	}

@@ -42,7 +42,7 @@ type Runner struct {
 	stagedStepIDs map[int]bool
 	// stagedTimelines holds the timelines that were started in staged data.
 	stagedTimelines parallel.SyncMap[restoredServerKey, ports.StartedTimeline]
-	// batchTimelines holds the timelines that were started concurrently in that data, and nil for each failure.
+	// batchTimelines holds the timelines that were started concurrently after a swap, and nil for each failure.
 	batchTimelines map[restoredServerKey]*ports.StartedTimeline
 
 	prefetchedImages map[meter.SourceTransferKey]prefetchedImage // prefetchedImages holds the results of prefetchImages.

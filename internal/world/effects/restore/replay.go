@@ -35,7 +35,7 @@ func (e *Effects) withReplaysAndScripts(
 		return r
 	}
 	// No other restore may take files with other rows for the backup's. A new timeline changes no row, and the run that
-	// continues a restore may not start one early: the host refuses that run if its digest differs.
+	// continues a restore might not start one early: the host refuses that run if its digest differs.
 	if len(d.Replays)+len(d.Scripts) > 0 {
 		r.SHA256 += "+" + d.RestoreID
 	}
